@@ -16,6 +16,9 @@ internal sealed class CommandFailure(int exitCode, string message) : Exception(m
 
     /// <summary>Whether a DynamoDB endpoint has asked the caller to slow down.</summary>
     public bool IsThrottled { get; init; }
+
+    /// <summary>The type of the DynamoDB API's error, or null.</summary>
+    public string? ErrorCode { get; init; }
 }
 
 /// <summary>The exit codes, as listed by <c>dynamo --help</c>.</summary>

@@ -82,7 +82,7 @@ internal class EntryMutant(Prng random) : TableMutant
         public Task<Outcome> ReadItem() =>
             Process.Execute(new GetRequest(Candidates.KeyOf(Table, Entry!.Place), GetOptions.None));
 
-        public Task<Outcome> DeleteEntry() => Process.Execute(Entry!.Request(isPut: false, SweepStore.Timeout));
+        public Task<Outcome> DeleteEntry() => Process.Execute(Entry!.Request(isPut: false, TableStore.Timeout));
 
         public Task Pause(long microseconds) =>
             Task.Delay(TimeSpan.FromMicroseconds(microseconds), Process.Service.Time);

@@ -27,7 +27,7 @@ internal sealed class TableRun
 
         // Half of the runs treat their tables as large.
         var random = new Prng(environment.Seed ^ 0x5EE9);
-        var limits = random.Chance(0.5) ? new DynamoDb.SweepLimits(1 + random.Below(6), random.Below(8)) : new();
+        var limits = random.Chance(0.5) ? new DynamoDb.JobLimits(1 + random.Below(6), random.Below(8)) : new();
         limits = limits with { MinSwapItems = 2 };
         if (random.Chance(0.5)) limits = limits with { FenceAfter = TimeSpan.Zero };
         return SimulatedRuntime.OnOwnThread(

@@ -174,7 +174,7 @@ public sealed class OffsiteCommandTests : TableCopyFixture
     {
         await using var cluster = await StartCluster();
         var service = cluster["node1"].Tables!;
-        service.Store.Limits = new SweepLimits { OffsiteRoundEvery = TimeSpan.FromHours(1) };
+        service.Store.Limits = new JobLimits { OffsiteRoundEvery = TimeSpan.FromHours(1) };
         Exits(0, await Run(cluster, "offsite", "start"));
 
         var waiting = Run(cluster, "offsite", "wait");
@@ -215,7 +215,7 @@ public sealed class OffsiteCommandTests : TableCopyFixture
         });
         foreach (var service in cluster.Nodes.Select(static node => node.Tables!))
         {
-            service.Store.Limits = new SweepLimits { OffsiteRoundEvery = TimeSpan.FromMilliseconds(250) };
+            service.Store.Limits = new JobLimits { OffsiteRoundEvery = TimeSpan.FromMilliseconds(250) };
             service.Jobs.Wake();
         }
 

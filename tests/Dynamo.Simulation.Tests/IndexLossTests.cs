@@ -79,7 +79,7 @@ public class IndexLossTests
     {
         var id = (await t.Service.Catalog.Describe(Source.TableName)).Id;
         var ring = t.Simulator.Ring;
-        var state = ring.PreferenceList(ring.PartitionOf(SweepStore.StateKey(id)), 3);
+        var state = ring.PreferenceList(ring.PartitionOf(TableStore.StateKey(id)), 3);
         var owners = Enumerable.Range(0, ring.PartitionCount).Select(i => ring.PreferenceList(new PartitionId(i), 3))
             .First(list => !list.All(state.Contains)).Select(t.Simulator.NodeOf).ToList();
         await t.Cluster.Delay(Second);

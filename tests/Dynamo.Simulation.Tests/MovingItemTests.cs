@@ -20,7 +20,7 @@ public class MovingItemTests
     {
         await t.Cluster.Insist("CreateTable", Ranked.Create(hasIndex: true, hasStream: false, kind));
         string[] names = [.. Enumerable.Range(0, count).Select(static i => $"{i:000}")];
-        await SweepStore.ForEach(names, Move, default);
+        await TableStore.ForEach(names, Move, default);
         for (var writer = MoveInTurn(); !writer.IsCompletedSuccessfully;)
         {
             var page = await t.Cluster.Insist("Query", Ranked.QueryIndex("even") with { Limit = limit });

@@ -96,7 +96,7 @@ public class PartitionedIndexTests(ITestOutputHelper output)
             seen.AddRange(page.List("Items").Select(static item => $"{item}"));
             query = query with { ExclusiveStartKey = page.Find("LastEvaluatedKey") };
         }
-    }, new SweepLimits(PageSize: 4, SmallTableItems: 8));
+    }, new JobLimits(PageSize: 4, SmallTableItems: 8));
 
     [Fact]
     public void After_contention_expiry_and_abandoned_writes_each_item_has_exactly_one_entry() => Run(Of(3), async t =>
@@ -111,9 +111,9 @@ public class PartitionedIndexTests(ITestOutputHelper output)
         foreach (var name in (string[])["h00", "h09"])
         {
             var key = Key.OfSorted(TableType.Name, table.Id, Source.PartitionKeyOf(name), name);
-            var row = await t.Service.Items.ReadRow(key, SweepStore.Timeout, isExact: true);
+            var row = await t.Service.Items.ReadRow(key, TableStore.Timeout, isExact: true);
             var entry = new IndexEntry(table.Indexes[0], new IndexPlace(term, key.Name.ToArray()), row.Version);
-            Assert.IsType<Stored>(await t.Service.Node.Execute(entry.Request(isPut: true, SweepStore.Timeout)));
+            Assert.IsType<Stored>(await t.Service.Node.Execute(entry.Request(isPut: true, TableStore.Timeout)));
         }
 
         await t.Until(async () => (await Keys(t, table.Builds.Single().BucketId)).Length == 3);

@@ -34,7 +34,7 @@ internal sealed class QuietTables
 
     /// <summary>Runs a script for up to three hours of virtual time, and returns its result.</summary>
     public static T Run<T>(
-        SimulationEnvironment environment, Func<QuietTables, Task<T>> script, SweepLimits? limits = null,
+        SimulationEnvironment environment, Func<QuietTables, Task<T>> script, JobLimits? limits = null,
         bool sweeps = true) => SimulatedRuntime.OnOwnThread(() =>
     {
         var cluster = new TableCluster(environment) { Limits = limits ?? new(), Sweeps = sweeps };
@@ -54,7 +54,7 @@ internal sealed class QuietTables
     {
         await Cluster.Insist("CreateTable", Source.Create(indexKind is not null, hasStream: false, indexKind));
         var put = new KeyAccess("h00", AccessKind.Put) { Ttl = ttl };
-        await SweepStore.ForEach(
+        await TableStore.ForEach(
             Enumerable.Range(1, items),
             n => Cluster.Insist("PutItem", (Source with { Number = n }).Write(put, n, Cluster.Now)), default);
     }

@@ -10,7 +10,7 @@ namespace Dynamo.Simulation.Tests;
 public class TableTaskTests(ITestOutputHelper output)
 {
     private static readonly Requests Target = new("target");
-    private static readonly SweepLimits Tiny = new(PageSize: 4, SmallTableItems: 8) { MinSwapItems = 2 };
+    private static readonly JobLimits Tiny = new(PageSize: 4, SmallTableItems: 8) { MinSwapItems = 2 };
 
     [Fact]
     [Trait("Speed", "Slow")]
@@ -30,7 +30,7 @@ public class TableTaskTests(ITestOutputHelper output)
             var seconds = await t.UntilCreated(Target.TableName);
             Assert.Equal(20_000, (await t.Values(Target.Scan())).Length);
             return seconds;
-        }, new SweepLimits(SmallTableItems: 512));
+        }, new JobLimits(SmallTableItems: 512));
     }
 
     [Theory]
@@ -73,7 +73,7 @@ public class TableTaskTests(ITestOutputHelper output)
             Assert.Equal(level == BulkWriteRequest.Level, votes > 0);
             Assert.Equal(await t.Values(Source.Scan()), await t.Values(Target.Scan()));
 
-            var (store, catalog) = (new SweepStore(t.Service.Node, t.Service.Time), t.Service.Catalog);
+            var (store, catalog) = (new TableStore(t.Service.Node, t.Service.Time), t.Service.Catalog);
             var (backup, restored) = ((await catalog.ListArchive())[0], await catalog.Describe(Target.TableName));
             var lost = (await store.Scan(backup.Bucket, default)).Items[30];
             await store.CompareAndSet(lost.Key, lost.Found.Context, null);
@@ -107,7 +107,7 @@ public class TableTaskTests(ITestOutputHelper output)
 
         static double PerSecond(int tables) => Run(Of(6, 256), async t =>
         {
-            await SweepStore.ForEach(Enumerable.Range(0, tables), i => Create(new Requests($"table-{i}")), default);
+            await TableStore.ForEach(Enumerable.Range(0, tables), i => Create(new Requests($"table-{i}")), default);
             await t.Cluster.Delay(300 * Second);
             return await t.Count(() => t.Cluster.Delay(300 * Second)) / 300.0;
 

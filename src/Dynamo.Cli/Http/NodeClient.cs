@@ -208,6 +208,9 @@ internal sealed class NodeClient : IDisposable
         return response;
     }
 
+    /// <inheritdoc cref="TableClient"/>
+    public TableClient Tables => new(this);
+
     /// <summary>Sends a call in the DynamoDB protocol, and returns the response without checking its status.</summary>
     public async Task<HttpResponseMessage> CallTables(string target, JsonObject body, CancellationToken cancel)
     {

@@ -1,7 +1,5 @@
 using System.Diagnostics;
-using System.Text.Json;
 using System.Text.Json.Nodes;
-using Dynamo.Core;
 using Dynamo.DynamoDb;
 using Dynamo.Telemetry;
 
@@ -69,18 +67,15 @@ internal sealed class ReplicaClient(NodeClient node)
     private async Task<T?> Call<T>(string operation, string table, JsonObject request, CancellationToken cancel)
     {
         request["TableName"] = table;
-        using var response = await node.CallTables(ApiOperation.ReplicationPrefix + operation, request, cancel);
-        if (!response.Headers.Contains("x-amzn-RequestId")) await response.EnsureSuccess(cancel);
-        var json = JsonElement.Parse(await response.Content.ReadAsByteArrayAsync(cancel));
-        if (json.TryGetProperty("Result", out var result))
-            return result.ValueKind == JsonValueKind.Null ? default : TableCodec.Deserialize<T>(result);
-
-        // A node that lacks these operations cannot have a global table.
-        var code = JsonInput.Member(json, "__type")?.ToString().Split('#')[^1];
-        if (code == "UnknownOperationException") return default;
-        throw new CommandFailure(
-            (int)response.StatusCode >= 500 || code == "ThrottlingException" ? ExitCode.Unavailable : ExitCode.Failure,
-            TerminalText.Escape(JsonInput.Member(json, "message")?.ToString() ?? $"{json}"));
+        try
+        {
+            return await node.Tables.Administer<T>(operation, request, cancel);
+        }
+        catch (CommandFailure failure) when (failure.ErrorCode == "UnknownOperationException")
+        {
+            // A node that lacks these operations cannot have a global table.
+            return default;
+        }
     }
 }
 

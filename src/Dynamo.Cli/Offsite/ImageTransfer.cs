@@ -15,7 +15,7 @@ internal static class ImageTransfer
     public static async Task<int> BackUp(
         NodeClient node, OffsiteLocation location, string folder, Func<Task<int>> backUp, CancellationToken cancel)
     {
-        var begun = (await node.CallOffsite<OffsiteSummary>("CheckOffsite", cancel))!;
+        var begun = (await node.Tables.Offsite<OffsiteSummary>("CheckOffsite", cancel))!;
         var timeline = await location.Open(begun.Timeline, cancel);
         if (await backUp() is not ExitCode.Success and var failure) return failure;
 
@@ -39,7 +39,7 @@ internal static class ImageTransfer
             OffsiteImage.PrefixOf(OffsiteImage.Indexes, begun.Now), TableCodec.Serialize(files));
         await timeline.Get(index);
         await new OffsiteImage(begun.Now, index).PutReceipt(timeline);
-        await node.CallOffsite<bool>("RecordOffsiteImage", cancel, begun);
+        await node.Tables.Offsite<bool>("RecordOffsiteImage", cancel, begun);
         return ExitCode.Success;
     }
 

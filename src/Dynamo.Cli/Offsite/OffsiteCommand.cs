@@ -97,8 +97,9 @@ internal sealed partial class OffsiteCommand(Session session)
         };
         session.Bind(command, async (parse, node, cancel) =>
         {
-            var status = await node.CallOffsite<OffsiteSummary>("DescribeOffsite", cancel) ?? throw new CommandFailure(
-                ExitCode.Failure, "Nothing is protected off-site. Set dynamo.offsite.location on every node.");
+            var status = await node.Tables.Offsite<OffsiteSummary>("DescribeOffsite", cancel)
+                ?? throw new CommandFailure(
+                    ExitCode.Failure, "Nothing is protected off-site. Set dynamo.offsite.location on every node.");
             Print(parse, status, [.. status.Lines, status.Problem]);
             return status is { Problem: null, RestorePoint: not null, Unprotected: [] }
                 ? ExitCode.Success
@@ -120,7 +121,7 @@ internal sealed partial class OffsiteCommand(Session session)
         session.Bind(command, async (parse, node, cancel) =>
         {
             var cluster = await node.Json<ClusterResponse>("/admin/cluster", cancel);
-            var status = (await node.CallOffsite<OffsiteSummary>("StartOffsite", cancel))!;
+            var status = (await node.Tables.Offsite<OffsiteSummary>("StartOffsite", cancel))!;
             var code = Print(parse, status, [.. status.Lines, "'dynamo offsite wait' waits for a restore point."]);
             var members = new MemberConnector(node, cluster.Self, cluster.Id, session.Access(parse));
             foreach (var member in cluster.Members)
@@ -128,7 +129,7 @@ internal sealed partial class OffsiteCommand(Session session)
                 try
                 {
                     using var client = (await members.Connect(member.Name, member.Url, null, cancel)).Client;
-                    await client.CallOffsite<OffsiteSummary>("CheckOffsite", cancel);
+                    await client.Tables.Offsite<OffsiteSummary>("CheckOffsite", cancel);
                 }
                 catch (CommandFailure failure)
                 {
@@ -137,7 +138,7 @@ internal sealed partial class OffsiteCommand(Session session)
 
                     // The new timeline may be on one node's own disk, where it would only appear to protect the tables.
                     if (failure.ExitCode != ExitCode.Failure || status.StartedAt != status.Now) continue;
-                    await node.CallOffsite<string>("StopOffsite", cancel);
+                    await node.Tables.Offsite<string>("StopOffsite", cancel);
                     throw new CommandFailure(code, "The backups are stopped again. All nodes must share the location.");
                 }
             }
@@ -151,7 +152,7 @@ internal sealed partial class OffsiteCommand(Session session)
     {
         var command = new DocumentedCommand("stop", "Stop the backups, and keep what is stored.", StopDetails);
         session.Bind(command, async (parse, node, cancel) => Print(
-            parse, new { Stopped = await node.CallOffsite<string>("StopOffsite", cancel) },
+            parse, new { Stopped = await node.Tables.Offsite<string>("StopOffsite", cancel) },
             "Off-site backups are stopped. Later writes are NOT protected."));
         return command;
     }
@@ -167,10 +168,11 @@ internal sealed partial class OffsiteCommand(Session session)
         var command = new DocumentedCommand("wait", "Wait until all tables are protected.", WaitDetails) { timeout };
         session.Bind(command, async (parse, node, cancel) =>
         {
-            var (begun, clock) = (await node.CallOffsite<OffsiteSummary>("CheckOffsite", cancel), Stopwatch.StartNew());
+            var begun = await node.Tables.Offsite<OffsiteSummary>("CheckOffsite", cancel);
+            var clock = Stopwatch.StartNew();
             while (true)
             {
-                var status = await node.CallOffsite<OffsiteSummary>("DescribeOffsite", cancel);
+                var status = await node.Tables.Offsite<OffsiteSummary>("DescribeOffsite", cancel);
                 if (status is null || status.Timeline != begun!.Timeline)
                     throw new CommandFailure(
                         ExitCode.Failure, "The backups were stopped or restarted. Check with 'dynamo offsite'.");
@@ -212,7 +214,7 @@ internal sealed partial class OffsiteCommand(Session session)
                 EnablesTtl = parse.GetValue(ttl),
                 SkipsUnprotected = parse.GetValue(skip),
             };
-            var begun = await node.CallOffsite<OffsiteRestoreState>("RestoreOffsite", cancel, request);
+            var begun = await node.Tables.Offsite<OffsiteRestoreState>("RestoreOffsite", cancel, request);
             var done = await Follow(node, begun!, cancel);
             return Print(
                 parse, new { done.Timeline, done.Commit.Time, done.Tables, done.Skipped },
@@ -230,7 +232,7 @@ internal sealed partial class OffsiteCommand(Session session)
         while (!state.HasEnded())
         {
             await Task.Delay(PollEvery, cancel);
-            var next = await node.CallOffsite<OffsiteRestoreState>("DescribeOffsiteRestore", cancel);
+            var next = await node.Tables.Offsite<OffsiteRestoreState>("DescribeOffsiteRestore", cancel);
             if (next?.Request.Id != state.Request.Id)
                 throw new CommandFailure(ExitCode.Failure, "The result is unknown, because another restore has begun.");
             if (next.Rows != state.Rows) Terminal.Error.WriteLine($"{next.Rows:N0} items and changes written");

@@ -32,7 +32,7 @@ internal sealed class StatementRun(TableClient client, Terminal terminal, List<s
     public async Task Select(JsonObject request, int? limit, CancellationToken cancel)
     {
         request["Limit"] = limit;
-        var page = await client.Read(Operation, request, cancel);
+        var page = await client.Send(Operation, request, cancel);
 
         // Limit counts evaluated items, so a selective filter would need a request for every few of them.
         request.Remove("Limit");
@@ -64,7 +64,7 @@ internal sealed class StatementRun(TableClient client, Terminal terminal, List<s
     {
         try
         {
-            return await _retry.Try(token => client.Read(Operation, request, token), cancel);
+            return await _retry.Try(token => client.Send(Operation, request, token), cancel);
         }
         catch (CommandFailure failure)
         {

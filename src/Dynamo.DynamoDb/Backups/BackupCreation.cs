@@ -14,29 +14,29 @@ internal sealed class BackupCreation(ApiCall call, TableDefinition table, string
     public async Task<TableDefinition> Run()
     {
         if (string.IsNullOrEmpty(call.InvocationId))
-            return await CopySource.Hold(call, table, Create).ConfigureAwait(false);
+            return await CopySource.Hold(call, table, Create);
         var hash = SHA256.HashData(Encoding.UTF8.GetBytes($"{table.Id} {backupName} {call.InvocationId}"));
         var jobId = Convert.ToHexStringLower(hash.AsSpan(0, 16));
 
         // A job that ends between the first search and the hold has released the hold that named its key.
-        return await Find(jobId).ConfigureAwait(false) ?? await CopySource.Hold(
+        return await Find(jobId) ?? await CopySource.Hold(
             call,
             table,
             async (source, _) =>
-                await Find(jobId).ConfigureAwait(false) ?? await Create(source, jobId).ConfigureAwait(false),
-            jobId).ConfigureAwait(false);
+                await Find(jobId) ?? await Create(source, jobId),
+            jobId);
     }
 
     // An id has only 32 bits of the job's, so the search is limited to the time in which an SDK may retry.
     private async Task<TableDefinition?> Find(string jobId) =>
-        (await call.Catalog.ListArchive(table.Name).ConfigureAwait(false)).FirstOrDefault(backup =>
+        (await call.Catalog.ListArchive(table.Name)).FirstOrDefault(backup =>
             backup is { IsBackup: true, Archived: { } entry } && entry.Name == backupName && entry.HasIdOf(jobId)
             && entry.CreatedAt > call.Time.GetUtcNow().AddHours(-2));
 
     private async Task<TableDefinition> Create(TableDefinition source, string jobId)
     {
         var hold = source.Holds.FirstOrDefault(hold => hold.Id == jobId) ?? throw CopySource.Changed(source);
-        var job = await CopySource.Latest(call, source, jobId).ConfigureAwait(false);
+        var job = await CopySource.Latest(call, source, jobId);
         var created = source.WithoutHistory().WithId(TableRuntime.NewId()) with
         {
             Archived = new ArchiveEntry(ArchiveEntry.IdOf(hold.Since, jobId), backupName, job.RestoredTo, source.Id)
@@ -45,8 +45,8 @@ internal sealed class BackupCreation(ApiCall call, TableDefinition table, string
             },
             Filling = job,
         };
-        return await call.Catalog.AddToArchive(created).ConfigureAwait(false)
+        return await call.Catalog.AddToArchive(created)
             ? created
-            : await BackupOperations.Find(call, created.StoredKey).ConfigureAwait(false);
+            : await BackupOperations.Find(call, created.StoredKey);
     }
 }

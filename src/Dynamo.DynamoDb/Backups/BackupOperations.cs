@@ -11,13 +11,13 @@ internal static class BackupOperations
         var name = call.Request.TableName();
         var backupName = call.Request.RequiredName("BackupName");
         call.Request.ThrowIfInvalid();
-        var table = await ReadTable(call, name).ConfigureAwait(false);
-        var backup = await new BackupCreation(call, table, backupName).Run().ConfigureAwait(false);
+        var table = await ReadTable(call, name);
+        var backup = await new BackupCreation(call, table, backupName).Run();
         new BackupDescription(call.Response, backup).WriteDetails();
     }
 
     public static async Task DescribeBackup(ApiCall call) =>
-        new BackupDescription(call.Response, await Find(call, ReadArn(call.Request)).ConfigureAwait(false)).Write();
+        new BackupDescription(call.Response, await Find(call, ReadArn(call.Request))).Write();
 
     public static async Task ListBackups(ApiCall call)
     {
@@ -28,7 +28,7 @@ internal static class BackupOperations
         var after = request.String("ExclusiveStartBackupArn", MinArnLength, MaxArnLength) ?? "";
         var type = request.Enum("BackupType", "USER", "SYSTEM", "AWS_BACKUP", "ALL") ?? "USER";
         request.ThrowIfInvalid();
-        var backups = (await call.Catalog.ListArchive(name).ConfigureAwait(false))
+        var backups = (await call.Catalog.ListArchive(name))
             .Where(backup => backup is { IsBackup: true, Transfer: null }
                 && request.Authorization?.Allows(backup.Name) != false
                 && (type == "ALL" || type == BackupDescription.TypeOf(backup))
@@ -44,7 +44,7 @@ internal static class BackupOperations
 
     public static async Task DeleteBackup(ApiCall call)
     {
-        var backup = await Find(call, ReadArn(call.Request)).ConfigureAwait(false);
+        var backup = await Find(call, ReadArn(call.Request));
         _ = await call.Catalog.TryChange(backup, current => current.Holds.IsEmpty
             ? current with
             {
@@ -52,9 +52,9 @@ internal static class BackupOperations
                 History = current.History is null ? null : current.History with { RecoveryDays = 0 },
                 Filling = null,
             }
-            : throw InUse(backup, "a table is being restored from it")).ConfigureAwait(false)
+            : throw InUse(backup, "a table is being restored from it"))
             ?? throw InUse(backup, "it is being created");
-        if (backup.Filling is { } job) await CopySource.Release(call.Catalog, job).ConfigureAwait(false);
+        if (backup.Filling is { } job) await CopySource.Release(call.Catalog, job);
         call.Jobs.Wake();
         new BackupDescription(call.Response, backup) { IsDeleted = true }.Write();
     }
@@ -74,7 +74,7 @@ internal static class BackupOperations
     }
 
     public static async Task<TableDefinition> Find(ApiCall call, Key key) =>
-        await call.Catalog.Read(key).ConfigureAwait(false) is { IsBackup: true, Transfer: null } backup
+        await call.Catalog.Read(key) is { IsBackup: true, Transfer: null } backup
             ? backup
             : throw NotFound();
 
@@ -82,7 +82,7 @@ internal static class BackupOperations
     /// Returns a table that serves requests, or throws the error that the backup operations have for others.
     /// </summary>
     public static async Task<TableDefinition> ReadTable(ApiCall call, string name) =>
-        await call.Catalog.Read(name).ConfigureAwait(false) switch
+        await call.Catalog.Read(name) switch
         {
             null => throw TableNotFound(name),
             { IsServing: false } or { IsIncompleteReplica: true } =>

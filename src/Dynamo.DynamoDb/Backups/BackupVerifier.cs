@@ -27,8 +27,8 @@ internal sealed class BackupVerifier(DynamoDbService service, TableDefinition ba
         var isSuspect = Generation != job.Generation;
         var damage = Entry.Damage;
         if (damage is null && isSuspect
-            && await ItemTally.TryReadBriefly(service.Store, backup.Bucket).ConfigureAwait(false) is { } items)
-            damage = await Verify(items, job.Generation).ConfigureAwait(false);
+            && await ItemTally.TryReadBriefly(service.Store, backup.Bucket) is { } items)
+            damage = await Verify(items, job.Generation);
         if (damage is not null) throw ApiException.Validation($"Nothing was restored, because {Explain(damage)}.");
         return Entry.Digest is null && (isSuspect || !Entry.IsDeletedTable)
             ? Tagged("restored from a backup without a digest")
@@ -42,8 +42,8 @@ internal sealed class BackupVerifier(DynamoDbService service, TableDefinition ba
     /// <param name="generation">The current generation.</param>
     public async Task<string?> Verify(ItemTally items, long generation)
     {
-        if (await FindDamage(items, generation).ConfigureAwait(false) is not { } damage) return null;
-        await Change(entry => entry with { Damage = damage }).ConfigureAwait(false);
+        if (await FindDamage(items, generation) is not { } damage) return null;
+        await Change(entry => entry with { Damage = damage });
         return damage;
     }
 
@@ -54,18 +54,16 @@ internal sealed class BackupVerifier(DynamoDbService service, TableDefinition ba
     /// <summary>Stores the count and digest of a deleted table, unless they are current or a loss came first.</summary>
     public async Task Count(CancellationToken cancel)
     {
-        var extent = await service.Histories.LogOf(backup).Drain().ConfigureAwait(false);
+        var extent = await service.Histories.LogOf(backup).Drain();
         var pages = TableLog.PagesOf(extent);
         if (extent.Generation != Generation || (Entry.Digest is not null && Entry.LogPages == pages)) return;
-        await SweepClaim.Run(service.Store, SweepStore.ClaimKey("count", backup.Id), async claim =>
+        await JobClaim.Run(service.Store, TableStore.ClaimKey("count", backup.Id), async claim =>
         {
-            var items = await ItemTally.Read(service.Store, backup.Bucket, () => claim.EndPage(cancel))
-                .ConfigureAwait(false);
-            if (items is null || await service.Histories.ReadGeneration(backup).ConfigureAwait(false) != Generation)
+            var items = await ItemTally.Read(service.Store, backup.Bucket, () => claim.EndPage(cancel));
+            if (items is null || await service.Histories.ReadGeneration(backup) != Generation)
                 return;
-            await Change(entry => items.ApplyTo(entry) with { Generation = Generation, LogPages = pages })
-                .ConfigureAwait(false);
-        }).ConfigureAwait(false);
+            await Change(entry => items.ApplyTo(entry) with { Generation = Generation, LogPages = pages });
+        });
     }
 
     private async Task<string?> FindDamage(ItemTally items, long generation)
@@ -78,7 +76,7 @@ internal sealed class BackupVerifier(DynamoDbService service, TableDefinition ba
 
         // A write that was in flight during the deletion can take effect after the count. The log then has it.
         if (Entry.IsDeletedTable && generation == Generation
-            && TableLog.PagesOf(await service.Histories.LogOf(backup).Drain().ConfigureAwait(false)) != Entry.LogPages)
+            && TableLog.PagesOf(await service.Histories.LogOf(backup).Drain()) != Entry.LogPages)
             return null;
         return items.Count < Entry.ItemCount
             ? $"it has {items.Count} of its {Entry.ItemCount} items"

@@ -20,14 +20,13 @@ internal static class CopySource
         var held = source.Archived is null
             ? await call.Service.Histories.Change(source, drains: false, (current, _) => current.Id == source.Id
                 ? WithHold(current)
-                : throw BackupOperations.TableNotFound(source.Name)).ConfigureAwait(false)
+                : throw BackupOperations.TableNotFound(source.Name))
             : await call.Catalog.TryChange(source, current => current.IsBackup
                 ? WithHold(current)
-                : throw BackupOperations.NotFound()).ConfigureAwait(false) ?? throw BackupOperations.NotFound();
+                : throw BackupOperations.NotFound()) ?? throw BackupOperations.NotFound();
         try
         {
-            var created = await create(await call.Service.Histories.Renew(held).ConfigureAwait(false), hold.Id)
-                .ConfigureAwait(false);
+            var created = await create(await call.Service.Histories.Renew(held), hold.Id);
             call.Jobs.Wake();
             return created;
         }
@@ -42,15 +41,14 @@ internal static class CopySource
 
     /// <summary>Returns a job's source, wherever its definition is now, or null.</summary>
     public static async Task<TableDefinition?> Find(Catalog catalog, CopyJob job) =>
-        (await catalog.ListAll(job.SourceName).ConfigureAwait(false)).Find(table => table.Id == job.SourceId);
+        (await catalog.ListAll(job.SourceName)).Find(table => table.Id == job.SourceId);
 
     /// <summary>Removes a job's hold.</summary>
     public static async Task Release(Catalog catalog, CopyJob job)
     {
-        if (await Find(catalog, job).ConfigureAwait(false) is not { } source) return;
+        if (await Find(catalog, job) is not { } source) return;
         await catalog.TryChange(
-            source, current => current with { Holds = current.Holds.RemoveAll(hold => hold.Id == job.Id) })
-            .ConfigureAwait(false);
+            source, current => current with { Holds = current.Holds.RemoveAll(hold => hold.Id == job.Id) });
     }
 
     /// <summary>Returns the job that copies every write to a held source that has been acknowledged so far.</summary>
@@ -59,11 +57,11 @@ internal static class CopySource
         if (source.History is null)
             return new CopyJob(jobId, source.Name, source.Id, source.Archived!.CreatedAt)
             {
-                Generation = await call.Service.Histories.ReadGeneration(source).ConfigureAwait(false),
+                Generation = await call.Service.Histories.ReadGeneration(source),
             };
-        var complete = await call.Service.Histories.Complete(source, CancellationToken.None).ConfigureAwait(false);
+        var complete = await call.Service.Histories.Complete(source, CancellationToken.None);
         if (complete?.History?.CompleteAt is null) throw Changed(source);
-        var checkpoint = await call.Service.Histories.LogOf(complete).TakeCheckpoint().ConfigureAwait(false);
+        var checkpoint = await call.Service.Histories.LogOf(complete).TakeCheckpoint();
         return JobOf(complete, jobId, source.Archived?.CreatedAt ?? checkpoint.Time, checkpoint);
     }
 
@@ -71,11 +69,11 @@ internal static class CopySource
     public static async Task<CopyJob> At(ApiCall call, TableDefinition source, string jobId, DateTimeOffset time)
     {
         if (time >= source.Archived?.CreatedAt)
-            return await Latest(call, source, jobId).ConfigureAwait(false) with { RestoredTo = time };
+            return await Latest(call, source, jobId) with { RestoredTo = time };
 
         // A reported time stands for a checkpoint in the second up to it. One with a later date can have earlier ends.
         Checkpoint? start = null;
-        await foreach (var found in call.Service.Histories.LogOf(source).CheckpointsUntil(time).ConfigureAwait(false))
+        await foreach (var found in call.Service.Histories.LogOf(source).CheckpointsUntil(time))
         {
             if (start is not null && found.Time <= time - RecoveryWindow.Resolution) break;
             if (found.Epoch != source.History!.Epoch) continue;

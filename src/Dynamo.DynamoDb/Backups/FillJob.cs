@@ -4,7 +4,7 @@ namespace Dynamo.DynamoDb;
 internal sealed class FillJob(DynamoDbService service) : Job("A backup or restore of the table", slots: 2)
 {
     public override async ValueTask<IEnumerable<JobStep>?> Due(JobPoll poll) =>
-        from table in await poll.WithArchive().ConfigureAwait(false)
+        from table in await poll.WithArchive()
         where table.Filling is { IsOffsite: false }
         let step = JobStep.Of(
             TaskKinds.OfCopy(table), table.Id, table.Name, () => TableCopy.Run(service, table, poll.Cancel))

@@ -6,13 +6,13 @@ namespace Dynamo.DynamoDb;
 /// <param name="log">The source's log.</param>
 /// <param name="source">The source.</param>
 /// <param name="job">The job.</param>
-/// <param name="persist">Runs a request until it succeeds.</param>
+/// <param name="retry">Runs a request until it succeeds.</param>
 /// <param name="endPage">Yields to clients after some work.</param>
 internal sealed class LogUndo(
     TableLog log,
     TableDefinition source,
     CopyJob job,
-    Func<Func<Task<Outcome>>, Task<Outcome>> persist,
+    Func<Func<Task<Outcome>>, Task<Outcome>> retry,
     Func<Task> endPage)
 {
     private const int MaxWindowPages = 32;
@@ -31,8 +31,8 @@ internal sealed class LogUndo(
         if (!job.ReadsOn) return cuts;
 
         // Its drain began after the time, so it has published every earlier write, however long an outage has lasted.
-        var later = await log.FirstCheckpointFrom(job.RestoredTo + log.Timeout).ConfigureAwait(false);
-        var ends = later?.After ?? await Drain().ConfigureAwait(false);
+        var later = await log.FirstCheckpointFrom(job.RestoredTo + log.Timeout);
+        var ends = later?.After ?? await Drain();
         return [.. cuts.Zip(ends, static (kept, end) => Math.Max(kept, end.Page))];
     }
 
@@ -46,22 +46,22 @@ internal sealed class LogUndo(
     /// <param name="advance">Takes the position that the values so far reach.</param>
     public async Task Run(long[] cuts, UndoCursor? resumed, Action<Key, Value?> write, Func<UndoCursor, Task> advance)
     {
-        var ends = resumed?.Ends ?? [.. (await Drain().ConfigureAwait(false)).Select(static end => end.Page)];
+        var ends = resumed?.Ends ?? [.. (await Drain()).Select(static end => end.Page)];
         var cursor = resumed ?? new UndoCursor(ends, ends);
 
         // Only a transaction that is kept can extend the selection, so one pass is normally enough.
-        if (!cursor.IsClosing) cursor = await Undo(cuts, cursor, cut: null, write, advance).ConfigureAwait(false);
+        if (!cursor.IsClosing) cursor = await Undo(cuts, cursor, cut: null, write, advance);
         if (!cursor.KeepsTransactions) return;
-        var closure = await Close(cuts, ends).ConfigureAwait(false);
+        var closure = await Close(cuts, ends);
         if (!cursor.IsClosing) cursor = cursor with { Before = cuts, IsClosing = true };
-        await Undo(cuts, cursor, closure, write, advance).ConfigureAwait(false);
+        await Undo(cuts, cursor, closure, write, advance);
     }
 
     /// <summary>Returns the test of whether <see cref="Run"/> undoes an entry in a shard's numbered page.</summary>
     public async Task<Func<int, long, LogPage, LogEntry, bool>> Select(long[] cuts)
     {
-        var ends = await Drain().ConfigureAwait(false);
-        var cut = await Close(cuts, [.. ends.Select(static end => end.Page)]).ConfigureAwait(false);
+        var ends = await Drain();
+        var cut = await Close(cuts, [.. ends.Select(static end => end.Page)]);
         return (shard, number, page, entry) => IsLate(shard, number, page, entry) || cut.IsUndone(shard, number, entry);
     }
 
@@ -70,26 +70,26 @@ internal sealed class LogUndo(
         var shards = Enumerable.Range(0, ends.Length).ToArray();
         var cut = new RestoreCut([.. cuts]);
         foreach (var shard in shards)
-            await Observe(cut, shard, From.Before[shard].Page, cuts[shard]).ConfigureAwait(false);
-        foreach (var shard in shards) await Observe(cut, shard, cuts[shard], ends[shard]).ConfigureAwait(false);
-        foreach (var shard in shards) await SelectLate(cut, shard, cuts[shard]).ConfigureAwait(false);
+            await Observe(cut, shard, From.Before[shard].Page, cuts[shard]);
+        foreach (var shard in shards) await Observe(cut, shard, cuts[shard], ends[shard]);
+        foreach (var shard in shards) await SelectLate(cut, shard, cuts[shard]);
         cut.Close();
         return cut;
     }
 
     private async Task<ImmutableArray<LogOffset>> Drain() =>
-        ((LogExtent)await persist(async () => await log.Drain().ConfigureAwait(false)).ConfigureAwait(false)).Ends;
+        ((LogExtent)await retry(async () => await log.Drain())).Ends;
 
     private async Task Observe(RestoreCut cut, int shard, long first, long end)
     {
-        await foreach (var (number, page) in Read(shard, first, end).ConfigureAwait(false))
+        await foreach (var (number, page) in Read(shard, first, end))
             foreach (var entry in page.Entries) cut.Observe(shard, number, entry);
     }
 
     // This is a second pass, so that only the keys of transactions need to be remembered.
     private async Task SelectLate(RestoreCut cut, int shard, long end)
     {
-        await foreach (var (number, page) in Read(shard, From.After[shard].Page, end).ConfigureAwait(false))
+        await foreach (var (number, page) in Read(shard, From.After[shard].Page, end))
             foreach (var entry in page.Entries)
                 if (IsLate(shard, number, page, entry)) cut.SelectDependents(entry);
     }
@@ -111,7 +111,7 @@ internal sealed class LogUndo(
             {
                 long[] before = [.. cursor.Before];
                 before[shard] = Math.Max(From.Before[shard].Page, end - MaxWindowPages);
-                var window = await Read(shard, before[shard], end).ToListAsync().ConfigureAwait(false);
+                var window = await Read(shard, before[shard], end).ToListAsync();
                 var keepsTransactions = cursor.KeepsTransactions;
                 foreach (var (number, page) in Enumerable.Reverse(window))
                     foreach (var entry in page.Entries.Reverse())
@@ -123,7 +123,7 @@ internal sealed class LogUndo(
                     }
 
                 cursor = cursor with { Before = before, KeepsTransactions = keepsTransactions };
-                await advance(cursor).ConfigureAwait(false);
+                await advance(cursor);
             }
         }
 
@@ -134,14 +134,14 @@ internal sealed class LogUndo(
     {
         while (number < end)
         {
-            foreach (var page in await ReadSlice(shard, number, end).ConfigureAwait(false))
+            foreach (var page in await ReadSlice(shard, number, end))
                 yield return (number++, page);
-            await endPage().ConfigureAwait(false);
+            await endPage();
         }
     }
 
     private async Task<ImmutableArray<LogPage>> ReadSlice(int shard, long first, long end) =>
-        await persist(async () => await log.Read(shard, first, end - first).ConfigureAwait(false)).ConfigureAwait(false)
+        await retry(async () => await log.Read(shard, first, end - first))
             is LogSlice { Pages.IsEmpty: false } slice
             ? slice.Pages
             : throw new TaskAbandonedException($"a part of the history of the table {source.Name} is gone");

@@ -12,28 +12,27 @@ internal static class RecoveryOperations
         var isEnabled = specification.RequiredBoolean("PointInTimeRecoveryEnabled");
         var requestedDays = specification.Integer("RecoveryPeriodInDays", 1, MaxDays);
         call.Request.ThrowIfInvalid();
-        var table = await BackupOperations.ReadTable(call, name).ConfigureAwait(false);
+        var table = await BackupOperations.ReadTable(call, name);
         if (isEnabled)
         {
             table = await call.Service.Histories.Change(table, drains: false, (current, _) => WithDays(
-                current, requestedDays ?? (current.History!.RecoveryDays is > 0 and var days ? days : MaxDays)))
-                .ConfigureAwait(false);
+                current, requestedDays ?? (current.History!.RecoveryDays is > 0 and var days ? days : MaxDays)));
         }
         else
         {
-            table = await call.Catalog.Update(name, static current => WithDays(current, 0)).ConfigureAwait(false);
+            table = await call.Catalog.Update(name, static current => WithDays(current, 0));
         }
 
         call.Jobs.Wake();
-        await WriteDescription(call, table).ConfigureAwait(false);
+        await WriteDescription(call, table);
     }
 
     public static async Task DescribeContinuousBackups(ApiCall call)
     {
         var name = call.Request.TableName();
-        var table = await call.Catalog.Read(name).ConfigureAwait(false) ?? throw BackupOperations.TableNotFound(name);
-        table = await call.Service.Histories.TryRenew(table).ConfigureAwait(false);
-        await WriteDescription(call, table).ConfigureAwait(false);
+        var table = await call.Catalog.Read(name) ?? throw BackupOperations.TableNotFound(name);
+        table = await call.Service.Histories.TryRenew(table);
+        await WriteDescription(call, table);
     }
 
     public static async Task RestoreTableFromBackup(ApiCall call)
@@ -42,15 +41,15 @@ internal static class RecoveryOperations
         var salvages =
             call.Request.String("BackupArn")?.EndsWith(BackupVerifier.SalvageSuffix, StringComparison.Ordinal) == true;
         var key = BackupOperations.ReadArn(call.Request, salvages ? BackupVerifier.SalvageSuffix : "");
-        var backup = await BackupOperations.Find(call, key).ConfigureAwait(false);
+        var backup = await BackupOperations.Find(call, key);
         if (backup.Filling is not null) throw BackupOperations.InUse(backup, "it is being created");
         await Restore(call, target, backup, async (source, jobId) =>
-            await CopySource.Latest(call, source, jobId).ConfigureAwait(false) with
+            await CopySource.Latest(call, source, jobId) with
             {
                 RestoredTo = source.Archived!.CreatedAt,
                 BackupArn = source.BackupArn,
                 Salvages = salvages,
-            }).ConfigureAwait(false);
+            });
     }
 
     public static async Task RestoreTableToPointInTime(ApiCall call)
@@ -66,16 +65,16 @@ internal static class RecoveryOperations
             throw ApiException.Validation("Specify either RestoreDateTime or UseLatestRestorableTime, but not both");
 
         // A name may have belonged to several tables, of which the deleted ones can have recovery enabled too.
-        var tables = (await call.Catalog.ListAll(name).ConfigureAwait(false))
+        var tables = (await call.Catalog.ListAll(name))
             .Where(static table => table.Archived is null || table is { IsBackup: true, Archived.IsDeletedTable: true })
             .ToList();
         if (tables.Count == 0) throw BackupOperations.TableNotFound(name);
         var source = time is { } at
-            ? await FindRestorable(call, tables, at).ConfigureAwait(false)
+            ? await FindRestorable(call, tables, at)
             : FindLatest(tables);
         await Restore(call, target, source, (held, jobId) => time is { } at
             ? CopySource.At(call, held, jobId, at)
-            : CopySource.Latest(call, held, jobId)).ConfigureAwait(false);
+            : CopySource.Latest(call, held, jobId));
     }
 
     private static async Task Restore(
@@ -83,14 +82,14 @@ internal static class RecoveryOperations
     {
         var target = request.Define(source) with { CreatedAt = call.Time.GetUtcNow() };
         var exists = new ApiException("TableAlreadyExistsException", $"Table already exists: {target.Name}");
-        if (await call.Catalog.Read(target.Name).ConfigureAwait(false) is { IsDeleting: false }) throw exists;
+        if (await call.Catalog.Read(target.Name) is { IsDeleting: false }) throw exists;
         target = await CopySource.Hold(call, source, async (held, jobId) =>
         {
-            var created = target with { Filling = await plan(held, jobId).ConfigureAwait(false) };
+            var created = target with { Filling = await plan(held, jobId) };
             if (held.Archived is not null)
-                created = await new BackupVerifier(call.Service, held).Admit(created).ConfigureAwait(false);
-            return await call.Catalog.TryCreate(created).ConfigureAwait(false) ? created : throw exists;
-        }).ConfigureAwait(false);
+                created = await new BackupVerifier(call.Service, held).Admit(created);
+            return await call.Catalog.TryCreate(created) ? created : throw exists;
+        });
         new TableDescription(call.Response, target, statistics: null).Write("TableDescription");
     }
 
@@ -120,8 +119,8 @@ internal static class RecoveryOperations
         List<string> windows = [];
         foreach (var listed in tables.Where(static table => table.History?.RecoveryDays > 0))
         {
-            var table = await call.Service.Histories.Renew(listed).ConfigureAwait(false);
-            var window = await RecoveryWindow.Read(call.Service.Histories.LogOf(table), table).ConfigureAwait(false);
+            var table = await call.Service.Histories.Renew(listed);
+            var window = await RecoveryWindow.Read(call.Service.Histories.LogOf(table), table);
             if (window?.Contains(time) == true) return table;
             windows.Add(window?.ToString() ?? (table.Archived is null
                 ? "at no time yet"
@@ -140,8 +139,7 @@ internal static class RecoveryOperations
         if (table.History is not { RecoveryDays: > 0, CompleteAt: not null }) return null;
         try
         {
-            return await RecoveryWindow.Extend(call.Service.Histories.LogOf(table), table, call.Time)
-                .ConfigureAwait(false);
+            return await RecoveryWindow.Extend(call.Service.Histories.LogOf(table), table, call.Time);
         }
         catch (ApiException)
         {
@@ -157,7 +155,7 @@ internal static class RecoveryOperations
         json.WriteStartObject("PointInTimeRecoveryDescription");
         json.WriteString("PointInTimeRecoveryStatus", days > 0 ? "ENABLED" : "DISABLED");
         if (days > 0) json.WriteNumber("RecoveryPeriodInDays", days);
-        if (await TryExtendWindow(call, table).ConfigureAwait(false) is var (earliest, latest))
+        if (await TryExtendWindow(call, table) is var (earliest, latest))
         {
             json.WriteTime("EarliestRestorableDateTime", earliest);
             json.WriteTime("LatestRestorableDateTime", latest);

@@ -20,14 +20,14 @@ internal sealed record RecoveryWindow(DateTimeOffset Earliest, DateTimeOffset La
     /// <summary>Returns a table's window, or null if it has none yet.</summary>
     public static async Task<RecoveryWindow?> Read(TableLog log, TableDefinition table)
     {
-        var now = TableLog.TimeOf(await log.Drain().ConfigureAwait(false));
+        var now = TableLog.TimeOf(await log.Drain());
         if (table.Archived is { } deletion)
-            return await EndingAt(RoundUp(deletion.CreatedAt), log, table, now).ConfigureAwait(false);
+            return await EndingAt(RoundUp(deletion.CreatedAt), log, table, now);
 
         // A node with a faster clock may have reported a later time, and a client's clock may be a little ahead.
-        var newest = await log.CheckpointsUntil(DateTimeOffset.MaxValue).FirstOrDefaultAsync().ConfigureAwait(false);
+        var newest = await log.CheckpointsUntil(DateTimeOffset.MaxValue).FirstOrDefaultAsync();
         var latest = RoundUp(Max(now, newest?.Time ?? now));
-        return await EndingAt(latest, log, table, now).ConfigureAwait(false) is { } window
+        return await EndingAt(latest, log, table, now) is { } window
             ? window with { LateTolerance = Max(latest, now + Resolution) - latest }
             : null;
     }
@@ -36,15 +36,15 @@ internal sealed record RecoveryWindow(DateTimeOffset Earliest, DateTimeOffset La
     /// <remarks>It stores a checkpoint in the second up to that time. The table's capture must be complete.</remarks>
     public static async Task<RecoveryWindow?> Extend(TableLog log, TableDefinition table, TimeProvider clock)
     {
-        var taken = await log.TakeCheckpoint().ConfigureAwait(false);
+        var taken = await log.TakeCheckpoint();
         var takenAt = clock.GetTimestamp();
-        var latest = RoundUp(await Store(log, taken, table.History!.CompleteAt!.Value).ConfigureAwait(false));
-        var window = await EndingAt(latest, log, table, taken.Time).ConfigureAwait(false);
+        var latest = RoundUp(await Store(log, taken, table.History!.CompleteAt!.Value));
+        var window = await EndingAt(latest, log, table, taken.Time);
 
         // The caller's next write must be later than the reported time.
         var ahead = latest - taken.Time < Resolution ? latest - taken.Time : Resolution;
         if (ahead + TimerMargin - clock.GetElapsedTime(takenAt) is { Ticks: > 0 } wait)
-            await Task.Delay(wait, clock).ConfigureAwait(false);
+            await Task.Delay(wait, clock);
         return window;
     }
 
@@ -57,13 +57,13 @@ internal sealed record RecoveryWindow(DateTimeOffset Earliest, DateTimeOffset La
     {
         // If the log has not grown in this second, the second's start will do, and the caller need not wait.
         var time = DateTimeOffset.FromUnixTimeSeconds(taken.Time.ToUnixTimeSeconds());
-        var last = await log.CheckpointsUntil(time).FirstOrDefaultAsync().ConfigureAwait(false);
+        var last = await log.CheckpointsUntil(time).FirstOrDefaultAsync();
         if (last is null || last.Time < completeAt || last.Epoch != taken.Epoch
             || !last.After.SequenceEqual(taken.After)) time = Max(taken.Time, completeAt);
         else if (RoundUp(last.Time) == time) return time;
 
         // Another checkpoint with the same time may have earlier ends.
-        while (!await log.Store(taken with { Time = time }).ConfigureAwait(false)) time = time.AddMilliseconds(1);
+        while (!await log.Store(taken with { Time = time })) time = time.AddMilliseconds(1);
         return time;
     }
 
@@ -71,7 +71,7 @@ internal sealed record RecoveryWindow(DateTimeOffset Earliest, DateTimeOffset La
         DateTimeOffset latest, TableLog log, TableDefinition table, DateTimeOffset now)
     {
         if (table.History is not { RecoveryDays: > 0 and var days, CompleteAt: { } completeAt }
-            || await log.FirstCheckpointFrom(completeAt).ConfigureAwait(false) is not { } first) return null;
+            || await log.FirstCheckpointFrom(completeAt) is not { } first) return null;
         var earliest = RoundUp(Max(first.Time, now.AddDays(-days)));
         return earliest > latest ? null : new RecoveryWindow(earliest, latest)
         {

@@ -15,18 +15,18 @@ internal sealed class TableCopy
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(250), SaveEvery = TimeSpan.FromSeconds(5);
 
     private readonly DynamoDbService _service;
-    private readonly SweepStore _store;
-    private readonly SweepClaim? _claim;
+    private readonly TableStore _store;
+    private readonly JobClaim? _claim;
     private readonly StoredTask _task;
-    private readonly SweepPace _pace;
+    private readonly JobPace _pace;
     private readonly TableDefinition _target;
     private readonly CancellationToken _cancel;
     private TaskState _state;
 
-    private TableCopy(DynamoDbService service, SweepClaim? claim, TableDefinition target, CancellationToken cancel)
+    private TableCopy(DynamoDbService service, JobClaim? claim, TableDefinition target, CancellationToken cancel)
     {
         (_service, _store, _claim, _target, _cancel) = (service, service.Store, claim, target, cancel);
-        _pace = new SweepPace(_store, SweepPace.Prompt);
+        _pace = new JobPace(_store, JobPace.Prompt);
         _task = new StoredTask(_store, target.Id);
         _state = new TaskState(TaskKinds.OfCopy(target), target.Name, Job.Id);
     }
@@ -47,21 +47,20 @@ internal sealed class TableCopy
         {
             continues = false;
             var helper = new TableCopy(service, claim: null, listed, cancel);
-            var joined = await helper.ReadState().ConfigureAwait(false);
+            var joined = await helper.ReadState();
             TaskTotals? totals = null;
-            if (joined?.Scan is not null && (totals = await helper.Join(joined).ConfigureAwait(false)) is null) return;
-            await SweepClaim.Run(service.Store, SweepStore.ClaimKey(Name, helper.Job.Id), async claim =>
+            if (joined?.Scan is not null && (totals = await helper.Join(joined)) is null) return;
+            await JobClaim.Run(service.Store, TableStore.ClaimKey(Name, helper.Job.Id), async claim =>
             {
-                var state = await helper.ReadState().ConfigureAwait(false);
+                var state = await helper.ReadState();
                 continues = state?.Scan?.Id != joined?.Scan?.Id;
-                if (continues || await service.Catalog.Reread(listed).ConfigureAwait(false)
+                if (continues || await service.Catalog.Reread(listed)
                     is not { IsDeleting: false, Filling: not null } read) return;
-                if ((state is null ? await Begin(service.Catalog, read).ConfigureAwait(false) : read) is not { } target)
+                if ((state is null ? await Begin(service.Catalog, read) : read) is not { } target)
                     return;
                 listed = target;
-                continues = await new TableCopy(service, claim, target, cancel).Lead(state, totals)
-                    .ConfigureAwait(false);
-            }).ConfigureAwait(false);
+                continues = await new TableCopy(service, claim, target, cancel).Lead(state, totals);
+            });
         }
     }
 
@@ -69,19 +68,19 @@ internal sealed class TableCopy
     private static async Task<TableDefinition?> Begin(Catalog catalog, TableDefinition read)
     {
         var job = read.Filling!;
-        if (job.IsStarted) await catalog.ListForPurging(read.Id).ConfigureAwait(false);
+        if (job.IsStarted) await catalog.ListForPurging(read.Id);
         var id = job.IsStarted ? TableRuntime.NewId() : read.Id;
         var isOwn = false;
         var started = await catalog.TryChange(read, current =>
         {
             isOwn = !current.IsDeleting && current.Filling?.IsStarted == job.IsStarted;
             return isOwn ? current.WithId(id) with { Filling = job with { IsStarted = true } } : current;
-        }).ConfigureAwait(false);
+        });
         return isOwn ? started : null;
     }
 
     private async Task<TaskState?> ReadState() =>
-        await _task.Read().ConfigureAwait(false) is { } state && state.Subject == Job.Id ? state : null;
+        await _task.Read() is { } state && state.Subject == Job.Id ? state : null;
 
     private Task<TaskTotals?> Join(TaskState state)
     {
@@ -94,16 +93,16 @@ internal sealed class TableCopy
             var (writer, from) = (NewWriter(), part.From);
             while (true)
             {
-                var page = await ReadPage(from, part.Totals, part.Last).ConfigureAwait(false);
+                var page = await ReadPage(from, part.Totals, part.Last);
                 if (Progress.Stage == CopyStage.Counting) return page.Next;
                 writer.Add(page);
                 if (page.Next is not { } next || writer.IsFull || writer.Count >= _store.Limits.SmallTableItems)
                 {
-                    await writer.Flush(part.Guard, part.EndStep, _cancel).ConfigureAwait(false);
+                    await writer.Flush(part.Guard, part.EndStep, _cancel);
                     return page.Next;
                 }
 
-                await part.EndStep().ConfigureAwait(false);
+                await part.EndStep();
                 from = next;
             }
         }
@@ -114,55 +113,55 @@ internal sealed class TableCopy
     {
         try
         {
-            if (!await TryFill(state, totals).ConfigureAwait(false)) return true;
+            if (!await TryFill(state, totals)) return true;
         }
         catch (TaskSupersededException)
         {
             // The target was deleted, or another attempt has replaced this one.
-            var current = await Catalog.Read(_target.StoredKey).ConfigureAwait(false);
+            var current = await Catalog.Read(_target.StoredKey);
             if (current is { IsDeleting: false } && current.Filling?.Id == Job.Id) return false;
         }
         catch (TaskAbandonedException)
         {
-            await Discard().ConfigureAwait(false);
+            await Discard();
             throw;
         }
 
-        await CopySource.Release(Catalog, Job).ConfigureAwait(false);
+        await CopySource.Release(Catalog, Job);
         _service.Jobs.Wake();
-        await _task.End(await ReadState().ConfigureAwait(false), _cancel).ConfigureAwait(false);
+        await _task.End(await ReadState(), _cancel);
         return false;
     }
 
     private async Task<bool> TryFill(TaskState? state, TaskTotals? totals)
     {
-        var source = await ReadSource().ConfigureAwait(false);
-        var undo = Job.From is null ? null : new LogUndo(new TableLog(_store, source), source, Job, Persist, EndPage);
+        var source = await ReadSource();
+        var undo = Job.From is null ? null : new LogUndo(new TableLog(_store, source), source, Job, Retry, EndPage);
         _state = state ?? _state with
         {
             Copy = new CopyProgress(
-                undo is null ? [] : await undo.FindCuts().ConfigureAwait(false),
+                undo is null ? [] : await undo.FindCuts(),
                 Verifies: source.Archived is not null && !Job.Salvages),
         };
         if (totals is not null) EndScan(totals);
 
         // The new version stops the writes of every earlier attempt.
-        if (state is not null || _store.CanSplit) _state = await _task.Write(_state).ConfigureAwait(false);
+        if (state is not null || _store.CanSplit) _state = await _task.Write(_state);
         var writer = NewWriter();
         writer.IsTargetEmpty = state is null;
-        if (Progress.Stage == CopyStage.Copying && !await TryScan(source, writer).ConfigureAwait(false)) return false;
-        if (Progress.Stage == CopyStage.Undoing) await Undo(undo, writer).ConfigureAwait(false);
-        if (Progress.Stage == CopyStage.Counting && !await TryScan(source, null).ConfigureAwait(false)) return false;
+        if (Progress.Stage == CopyStage.Copying && !await TryScan(source, writer)) return false;
+        if (Progress.Stage == CopyStage.Undoing) await Undo(undo, writer);
+        if (Progress.Stage == CopyStage.Counting && !await TryScan(source, null)) return false;
 
-        await ReadSource().ConfigureAwait(false);
-        if (Progress.Verifies) await Verify(source, TaskTotals.Sum(Progress.Scanned).Tally).ConfigureAwait(false);
+        await ReadSource();
+        if (Progress.Verifies) await Verify(source, TaskTotals.Sum(Progress.Scanned).Tally);
         var counted = _target.Archived is null ? null : TaskTotals.Sum(Progress.Counted).Tally;
-        await Persist(() => Catalog.TryChange(_target, current => current.Filling is null ? current : current with
+        await Retry(() => Catalog.TryChange(_target, current => current.Filling is null ? current : current with
         {
             Filling = null,
             Archived = counted?.ApplyTo(current.Archived! with { Generation = Job.Generation }),
-        })).ConfigureAwait(false);
-        return await IsWanted().ConfigureAwait(false) ? true : throw new TaskSupersededException();
+        }));
+        return await IsWanted() ? true : throw new TaskSupersededException();
     }
 
     // Returns false if it has split the scan instead. A small table stays in the buffer until its changes are undone.
@@ -171,19 +170,18 @@ internal sealed class TableCopy
         var totals = new TaskTotals();
         for (var from = default(ScanCursor); ;)
         {
-            var page = await ReadPage(from, totals, last: null).ConfigureAwait(false);
+            var page = await ReadPage(from, totals, last: null);
             writer?.Add(page);
             if (page.Next is not { } next) break;
             if (IsStored && (_store.IsLarge(totals.Items, next) || writer is { IsFull: true }))
             {
                 var expected = source.Archived?.ItemCount
-                    ?? (await _store.ReadState(source.Id).ConfigureAwait(false)).Statistics.ItemCount;
-                await _task.Split(_state, default, new TaskTotals(), expected, _store.WidthFor(totals.Items, next))
-                    .ConfigureAwait(false);
+                    ?? (await _store.ReadState(source.Id)).Statistics.ItemCount;
+                await _task.Split(_state, default, new TaskTotals(), expected, _store.WidthFor(totals.Items, next));
                 return false;
             }
 
-            await (writer is { IsFull: true } ? Flush(writer, Progress) : EndPage()).ConfigureAwait(false);
+            await (writer is { IsFull: true } ? Flush(writer, Progress) : EndPage());
             from = next;
         }
 
@@ -196,7 +194,7 @@ internal sealed class TableCopy
     {
         var isCopying = Progress.Stage == CopyStage.Copying;
         var bucket = isCopying ? TableType.BucketOf(Job.SourceId) : _target.Bucket;
-        var page = await Persist(() => _store.Scan(bucket, from, isCopying, last)).ConfigureAwait(false);
+        var page = await Retry(() => _store.Scan(bucket, from, isCopying, last));
         if (!isCopying || Progress.Verifies) totals.Tally.Add(page);
         totals.Items += page.Items.Length;
         return page;
@@ -213,44 +211,42 @@ internal sealed class TableCopy
     private async Task Undo(LogUndo? undo, ItemBatches writer)
     {
         var savedAt = _service.Time.GetTimestamp();
-        if (undo is not null) await undo.Run(Progress.Cuts, Progress.Undone, writer.Add, Advance).ConfigureAwait(false);
+        if (undo is not null) await undo.Run(Progress.Cuts, Progress.Undone, writer.Add, Advance);
 
         // Storing the next stage proves that no later attempt is writing, and ensures that none will.
-        await Flush(writer, Progress with { Stage = _target.Archived is null ? CopyStage.Done : CopyStage.Counting })
-            .ConfigureAwait(false);
+        await Flush(writer, Progress with { Stage = _target.Archived is null ? CopyStage.Done : CopyStage.Counting });
 
         async Task Advance(UndoCursor cursor)
         {
             if (!writer.IsFull && _service.Time.GetElapsedTime(savedAt) < SaveEvery) return;
-            await Flush(writer, Progress with { Undone = cursor }).ConfigureAwait(false);
+            await Flush(writer, Progress with { Undone = cursor });
             savedAt = _service.Time.GetTimestamp();
         }
     }
 
     private async Task Flush(ItemBatches writer, CopyProgress reached)
     {
-        await writer.Flush(() => IsStored ? new WriteGuard(_task.Key, _state.Context) : null, EndPage, _cancel)
-            .ConfigureAwait(false);
+        await writer.Flush(() => IsStored ? new WriteGuard(_task.Key, _state.Context) : null, EndPage, _cancel);
         _state = _state with { Copy = reached };
-        if (IsStored) _state = await _task.Write(_state).ConfigureAwait(false);
+        if (IsStored) _state = await _task.Write(_state);
     }
 
     // A backup needs no index terms, because a restore computes them.
     private ItemBatches NewWriter() =>
-        new(_store, _target.Archived is null ? _target : _target with { Indexes = [], TimeToLive = null }, Persist);
+        new(_store, _target.Archived is null ? _target : _target with { Indexes = [], TimeToLive = null }, Retry);
 
     private async Task Verify(TableDefinition backup, ItemTally scanned)
     {
         var verifier = new BackupVerifier(_service, backup);
-        if (await Persist(() => verifier.Verify(scanned, Job.Generation)).ConfigureAwait(false) is { } damage)
+        if (await Retry(() => verifier.Verify(scanned, Job.Generation)) is { } damage)
             throw new TaskAbandonedException(verifier.Explain(damage));
     }
 
     // While the hold, the generation and the log's epoch last, no item is purged or lost, and every change is captured.
     private async Task<TableDefinition> ReadSource() =>
-        await Persist(() => CopySource.Find(Catalog, Job)).ConfigureAwait(false) is { } source
+        await Retry(() => CopySource.Find(Catalog, Job)) is { } source
         && source.Holds.Any(hold => hold.Id == Job.Id)
-        && await Persist(() => _service.Histories.ReadGeneration(source)).ConfigureAwait(false) == Job.Generation
+        && await Retry(() => _service.Histories.ReadGeneration(source)) == Job.Generation
         && (Job.From is not { } from || (source.History?.Log, source.History?.Epoch) == (from.Log, from.Epoch))
             ? source
             : throw new TaskAbandonedException(
@@ -260,18 +256,17 @@ internal sealed class TableCopy
     {
         await Catalog.TryChange(_target, static current => current.Filling is null ? current
             : current.Archived is null ? current with { IsDeleting = true }
-            : current with { Archived = current.Archived with { IsDiscarded = true }, Filling = null })
-                .ConfigureAwait(false);
-        await CopySource.Release(Catalog, Job).ConfigureAwait(false);
+            : current with { Archived = current.Archived with { IsDiscarded = true }, Filling = null });
+        await CopySource.Release(Catalog, Job);
     }
 
     private async Task EndPage()
     {
-        if (!await _pace.EndPage(_cancel).ConfigureAwait(false)) return;
+        if (!await _pace.EndPage(_cancel)) return;
         try
         {
-            await _claim!.Renew().ConfigureAwait(false);
-            if (!await IsWanted().ConfigureAwait(false)) throw new TaskSupersededException();
+            await _claim!.Renew();
+            if (!await IsWanted()) throw new TaskSupersededException();
         }
         catch (ApiException)
         {
@@ -279,21 +274,21 @@ internal sealed class TableCopy
         }
     }
 
-    private async Task<bool> IsWanted() => await Catalog.Reread(_target).ConfigureAwait(false)
+    private async Task<bool> IsWanted() => await Catalog.Reread(_target)
         is { IsDeleting: false, Archived: null or { IsDiscarded: false } };
 
     // A node that restarts must not make a long copy begin again.
-    private async Task<T> Persist<T>(Func<Task<T>> step)
+    private async Task<T> Retry<T>(Func<Task<T>> step)
     {
         for (var startedAt = _service.Time.GetTimestamp(); ;)
         {
             try
             {
-                return await step().ConfigureAwait(false);
+                return await step();
             }
-            catch (ApiException) when (_service.Time.GetElapsedTime(startedAt) < SweepClaim.Lifetime)
+            catch (ApiException) when (_service.Time.GetElapsedTime(startedAt) < JobClaim.Lifetime)
             {
-                await Task.Delay(RetryDelay, _service.Time, _cancel).ConfigureAwait(false);
+                await Task.Delay(RetryDelay, _service.Time, _cancel);
             }
         }
     }

@@ -24,7 +24,7 @@ internal sealed class ApiCall(DynamoDbService service, RequestReader request, Ut
 
     public ItemStore Items => service.Items;
 
-    public SweepStore Store => service.Store;
+    public TableStore Store => service.Store;
 
     public JobRunner Jobs => service.Jobs;
 

@@ -67,7 +67,7 @@ internal sealed class DynamoDbService
 
     public ItemStore Items { get; }
 
-    public SweepStore Store => Catalog.Store;
+    public TableStore Store => Catalog.Store;
 
     public JobRunner Jobs { get; }
 

@@ -28,7 +28,7 @@ internal sealed partial class Catalog
     {
         _node = node;
         _clock = clock;
-        Store = new SweepStore(node, clock);
+        Store = new TableStore(node, clock);
         Losses = new AcceptedLosses(node);
         _cache = new CatalogCache(clock, ReadForCache, InvalidationsOf);
         _renewal = new CatalogRenewal(clock, ReadStamp, Preload, InvalidationsOf);
@@ -38,7 +38,7 @@ internal sealed partial class Catalog
     public string Region { get; init; } = TableDefinition.DefaultRegion;
 
     /// <summary>The store that all users of this catalog share, with its limits.</summary>
-    public SweepStore Store { get; }
+    public TableStore Store { get; }
 
     public AcceptedLosses Losses { get; }
 

@@ -5,7 +5,7 @@ namespace Dynamo.DynamoDb;
 /// <param name="catalog">The catalog.</param>
 /// <param name="time">The clock.</param>
 /// <param name="requestTimeout">The time that a write of an item may take.</param>
-internal sealed class Histories(SweepStore store, Catalog catalog, TimeProvider time, TimeSpan requestTimeout)
+internal sealed class Histories(TableStore store, Catalog catalog, TimeProvider time, TimeSpan requestTimeout)
 {
     private const int MaxParallelReads = 32;
 

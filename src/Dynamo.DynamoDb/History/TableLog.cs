@@ -9,18 +9,18 @@ namespace Dynamo.DynamoDb;
 /// <param name="store">The store.</param>
 /// <param name="table">The table.</param>
 /// <param name="log">The log.</param>
-internal sealed class TableLog(SweepStore store, TableDefinition table, LogId log)
+internal sealed class TableLog(TableStore store, TableDefinition table, LogId log)
 {
     private const string CheckpointBucket = "checkpoints";
     private const int PageSize = 256;
 
-    public TableLog(SweepStore store, TableDefinition table)
+    public TableLog(TableStore store, TableDefinition table)
         : this(store, table, table.History!.Log)
     {
     }
 
     /// <summary>The timeout of each request.</summary>
-    public TimeSpan Timeout { get; init; } = SweepStore.Timeout;
+    public TimeSpan Timeout { get; init; } = TableStore.Timeout;
 
     /// <summary>Returns the trusted time of an extent, rounded up to a millisecond.</summary>
     public static DateTimeOffset TimeOf(LogExtent extent) => extent.Time != 0
@@ -77,7 +77,7 @@ internal sealed class TableLog(SweepStore store, TableDefinition table, LogId lo
     {
         var range = (SortRange.All with { IsDescending = true }).After(KeyAt(time).SortKey);
         var rows = await Checkpoints(range, PageSize).Take(PageSize).ToListAsync(cancel).ConfigureAwait(false);
-        await SweepStore.ForEach(rows, row => store.CompareAndSet(row.Key, row.Found.Context, null), cancel)
+        await TableStore.ForEach(rows, row => store.CompareAndSet(row.Key, row.Found.Context, null), cancel)
             .ConfigureAwait(false);
         return rows.Count < PageSize;
     }

@@ -1,7 +1,7 @@
 namespace Dynamo.DynamoDb;
 
 /// <summary>Deletes the stale index entries that this node's calls have met, ahead of the routine pass.</summary>
-internal sealed class EntryCleanup(SweepStore store) : Job("Deleting stale index entries of the table", slots: 4)
+internal sealed class EntryCleanup(TableStore store) : Job("Deleting stale index entries of the table", slots: 4)
 {
     public override ValueTask<IEnumerable<JobStep>?> Due(JobPoll poll)
     {
@@ -31,7 +31,7 @@ internal sealed class EntryCleanup(SweepStore store) : Job("Deleting stale index
     {
         // One delete probes the partition, because changes that hang would occupy the slots of all jobs.
         await Delete(deletes.First()).ConfigureAwait(false);
-        var pace = new SweepPace(store, SweepPace.Prompt);
+        var pace = new JobPace(store, JobPace.Prompt);
         foreach (var page in deletes.Skip(1).Chunk(store.Limits.PageSize))
         {
             await store.Change(page, Delete, cancel).ConfigureAwait(false);
@@ -49,9 +49,9 @@ internal sealed class EntryCleanup(SweepStore store) : Job("Deleting stale index
     // An index key can have millions of entries, so the step ends after a query's worth of intact ones.
     private Task Clean(
         (TableDefinition Table, IndexDefinition Index) build, RangeReadRequest range, CancellationToken cancel) =>
-        SweepClaim.Run(store, SweepStore.ClaimKey("entries", build.Index.Build!.BucketId), async claim =>
+        JobClaim.Run(store, TableStore.ClaimKey("entries", build.Index.Build!.BucketId), async claim =>
         {
-            var request = range with { Limit = store.Limits.PageSize, Timeout = SweepStore.Timeout };
+            var request = range with { Limit = store.Limits.PageSize, Timeout = TableStore.Timeout };
             var intact = 0;
             await foreach (var page in Pages.Range(store.Node, request).Chunk(request.Limit).ConfigureAwait(false))
             {

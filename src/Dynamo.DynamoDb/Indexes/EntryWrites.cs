@@ -2,14 +2,14 @@ namespace Dynamo.DynamoDb;
 
 /// <summary>The entries that one compare-and-set or transaction needs beforehand, and those that it replaces.</summary>
 /// <remarks>Every write of an item passes through it. So it also wakes replication and routine passes.</remarks>
-internal sealed class EntryWrites(SweepStore store)
+internal sealed class EntryWrites(TableStore store)
 {
     private List<(TableDefinition Table, IndexEntry Entry)>? _added;
     private List<(IndexEntry Entry, byte[]? NewTerm)>? _replaced;
 
     /// <summary>Replaces an item and its entries in the background. Returns false if the item has changed.</summary>
     public static async Task<bool> Replace(
-        SweepStore store, TableDefinition table, Key key, ItemRow old, Value? value, Capture? capture = null)
+        TableStore store, TableDefinition table, Key key, ItemRow old, Value? value, Capture? capture = null)
     {
         var entries = new EntryWrites(store);
         value = entries.Add(table, key, old, value);
@@ -21,7 +21,7 @@ internal sealed class EntryWrites(SweepStore store)
 
     /// <summary>Replaces items of one partition by a bulk swap. If it returns false, any may be unchanged.</summary>
     public static async Task<bool> ReplaceAll(
-        SweepStore store, TableDefinition table, IEnumerable<(Key Key, ItemRow Old, Value Value)> items)
+        TableStore store, TableDefinition table, IEnumerable<(Key Key, ItemRow Old, Value Value)> items)
     {
         var entries = new EntryWrites(store);
         var swap = new BulkSwapRequest([.. items.Select(item =>
@@ -77,13 +77,13 @@ internal sealed class EntryWrites(SweepStore store)
     /// <remarks>The winner of a conflict may have the same term and base, so a loser's entries are checked.</remarks>
     public async Task CleanUp(bool isApplied)
     {
-        var work = isApplied && _replaced is not null ? SweepStore.ForEach(_replaced, Delete, default)
-            : !isApplied && _added is not null ? SweepStore.ForEach(_added, Collect, default)
+        var work = isApplied && _replaced is not null ? TableStore.ForEach(_replaced, Delete, default)
+            : !isApplied && _added is not null ? TableStore.ForEach(_added, Collect, default)
             : Task.CompletedTask;
         await work.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private Task PutAll(ApiCall? call) => SweepStore.ForEach(_added!, added => Put(added.Entry, call), default);
+    private Task PutAll(ApiCall? call) => TableStore.ForEach(_added!, added => Put(added.Entry, call), default);
 
     private async Task Delete((IndexEntry Entry, byte[]? NewTerm) replaced) => await StaleEntries
         .Delete(store, replaced.Entry, replaced.NewTerm).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -95,7 +95,7 @@ internal sealed class EntryWrites(SweepStore store)
     {
         while (true)
         {
-            var request = entry.Request(isPut: true, call is null ? SweepStore.Timeout : ItemStore.TimeToWrite(call));
+            var request = entry.Request(isPut: true, call is null ? TableStore.Timeout : ItemStore.TimeToWrite(call));
             var outcome = await store.Execute(request).ConfigureAwait(false);
             if (outcome is Stored) return;
 

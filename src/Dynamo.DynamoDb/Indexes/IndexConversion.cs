@@ -71,7 +71,7 @@ internal sealed class IndexConversion(DynamoDbService service) : Job("Indexing t
     {
         var tables = await Catalog.List().ConfigureAwait(false);
         if (tables.Count == 0) return;
-        await SweepStore.ForEach(tables, table => Run(table, isAfterLoss: true), default).ConfigureAwait(false);
+        await TableStore.ForEach(tables, table => Run(table, isAfterLoss: true), default).ConfigureAwait(false);
         await Catalog.Settle().ConfigureAwait(false);
         var startedAt = service.Time.GetTimestamp();
         while (service.Time.GetElapsedTime(startedAt) < MaxWait && (await Catalog.List().ConfigureAwait(false))
@@ -83,7 +83,7 @@ internal sealed class IndexConversion(DynamoDbService service) : Job("Indexing t
     // A definition that was rolled back has forgotten the ids of unfinished passes, which must not be continued.
     private async Task<TableDefinition> ResetIfDamaged(TableDefinition table, bool isAfterLoss)
     {
-        var loss = await Catalog.Losses.FindLoss(table, SweepStore.Timeout, isAfterLoss).ConfigureAwait(false);
+        var loss = await Catalog.Losses.FindLoss(table, TableStore.Timeout, isAfterLoss).ConfigureAwait(false);
         if ((loss ?? Catalog.Losses.MissingIn(table)) is not { } generation) return table;
         table = await SkipUsedIds(table).ConfigureAwait(false);
         return table with

@@ -35,7 +35,7 @@ internal static class Reindexing
 
     /// <summary>Rewrites an item unless it has the terms that a definition gives.</summary>
     /// <remarks>It replaces only the version that was read, so it never undoes a client's write or delete.</remarks>
-    public static async Task Correct(SweepStore store, TableDefinition table, KeyedValue item)
+    public static async Task Correct(TableStore store, TableDefinition table, KeyedValue item)
     {
         var found = item.Found;
         for (var attempt = 0; found is not null && Reindexed(table, found.Siblings[0].Value!) is { } value; attempt++)
@@ -49,12 +49,12 @@ internal static class Reindexing
 
     /// <summary>Works like <see cref="Correct"/> for a page, whose items share rounds where possible.</summary>
     public static Task CorrectAll(
-        SweepStore store, TableDefinition table, List<KeyedValue> items, CancellationToken cancel)
+        TableStore store, TableDefinition table, List<KeyedValue> items, CancellationToken cancel)
     {
         var old = items.ToDictionary(static item => item.Key);
         var outdated = items.Select(item => (item.Key, Value: Reindexed(table, item.Found.Siblings[0].Value!)))
             .Where(static row => row.Value is not null);
-        return SweepStore.ForEach(ItemBatches.ForBulk(store.Node.Ring, outdated), CorrectBatch, cancel);
+        return TableStore.ForEach(ItemBatches.ForBulk(store.Node.Ring, outdated), CorrectBatch, cancel);
 
         async Task CorrectBatch(List<(Key Key, Value? Value)> batch)
         {

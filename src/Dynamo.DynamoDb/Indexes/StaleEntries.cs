@@ -7,7 +7,7 @@ internal static class StaleEntries
     public static readonly TimeSpan MoveWindow = TimeSpan.FromMilliseconds(400);
 
     /// <summary>Returns whether an entry's write has had time to arrive. A wrong clock only costs it a retry.</summary>
-    public static bool IsOld(Found entry, SweepLimits limits, TimeProvider time) =>
+    public static bool IsOld(Found entry, JobLimits limits, TimeProvider time) =>
         (time.GetUtcNow() - DateTimeOffset.UnixEpoch - TimeSpan.FromMicroseconds(entry.Siblings[0].Timestamp))
         .Duration() >= limits.FenceAfter;
 
@@ -18,11 +18,11 @@ internal static class StaleEntries
     /// <param name="fences">Whether to rewrite an item that still has the base, so that the write must fail.</param>
     /// <param name="onStale">An action to run if the entry is stale.</param>
     public static async Task Collect(
-        SweepStore store, TableDefinition table, IndexEntry entry, bool fences, Action? onStale = null)
+        TableStore store, TableDefinition table, IndexEntry entry, bool fences, Action? onStale = null)
     {
         // A missing row proves nothing: a voter that has missed the reaping can bring the base tombstone back.
         var key = Candidates.KeyOf(table, entry.Place);
-        var read = new GetRequest(key, new GetOptions { Timeout = SweepStore.Timeout }) { NamesTombstone = true };
+        var read = new GetRequest(key, new GetOptions { Timeout = TableStore.Timeout }) { NamesTombstone = true };
         var row = ItemRow.Of(await store.Execute(read).ConfigureAwait(false));
         if (row.Version == entry.Base && fences)
         {
@@ -41,7 +41,7 @@ internal static class StaleEntries
     /// A query may already have passed the item's new position, so after a move within one index key the entry is
     /// deleted later, in the background.
     /// </remarks>
-    public static Task Delete(SweepStore store, IndexEntry entry, ReadOnlyMemory<byte> term)
+    public static Task Delete(TableStore store, IndexEntry entry, ReadOnlyMemory<byte> term)
     {
         var old = entry.Place.Term.Span;
         if (!term.Span.StartsWith(IndexTerms.PartitionPrefixOf(entry.Index, old))) return DeleteNow(store, entry);
@@ -50,15 +50,15 @@ internal static class StaleEntries
     }
 
     // The margin allows for clocks that run at different rates.
-    private static async Task DeleteLater(SweepStore store, IndexEntry entry)
+    private static async Task DeleteLater(TableStore store, IndexEntry entry)
     {
         await Task.Delay(MoveWindow * 1.25, store.Time).ConfigureAwait(false);
         await DeleteNow(store, entry).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private static async Task DeleteNow(SweepStore store, IndexEntry entry)
+    private static async Task DeleteNow(TableStore store, IndexEntry entry)
     {
-        var request = entry.Request(isPut: false, SweepStore.Timeout);
+        var request = entry.Request(isPut: false, TableStore.Timeout);
         var outcome = await store.Execute(request).ConfigureAwait(false);
         if (outcome is Stored) return;
         store.FailedDeletes.TryAdd(request.Key, request);

@@ -7,9 +7,9 @@ namespace Dynamo.DynamoDb;
 /// </remarks>
 /// <param name="store">The store.</param>
 /// <param name="table">The target, whose indexes the items get.</param>
-/// <param name="persist">Runs a request until it succeeds.</param>
+/// <param name="retry">Runs a request until it succeeds.</param>
 internal sealed class ItemBatches(
-    SweepStore store, TableDefinition table, Func<Func<Task<Outcome>>, Task<Outcome>> persist)
+    TableStore store, TableDefinition table, Func<Func<Task<Outcome>>, Task<Outcome>> retry)
 {
     private const int MaxBufferedBytes = 32 << 20, BatchesPerStep = 128, ItemsPerStepUnderLoad = 128;
 
@@ -59,9 +59,8 @@ internal sealed class ItemBatches(
             var room = store.AreClientsActive ? ItemsPerStepUnderLoad : int.MaxValue;
             for (; room > 0 && step.Count < BatchesPerStep && batches.Count > 0; room -= step[^1].Count)
                 step.Add(batches.Dequeue());
-            await SweepStore.ForEach(step, batch => guard() is { } held ? Load(batch, held) : Commit(batch), cancel)
-                .ConfigureAwait(false);
-            await endStep().ConfigureAwait(false);
+            await TableStore.ForEach(step, batch => guard() is { } held ? Load(batch, held) : Commit(batch), cancel);
+            await endStep();
         }
 
         _buffer.Clear();
@@ -98,8 +97,8 @@ internal sealed class ItemBatches(
         return (key, StoredItem.WithoutStamp(value) is { } image ? StoredItem.WithTerms(table, image) : null);
     }
 
-    private Task<Outcome> Load(List<(Key Key, Value? Value)> rows, WriteGuard guard) => persist(async () =>
-        await store.Execute(new BulkWriteRequest([.. rows], guard.Key, guard.Context)).ConfigureAwait(false) switch
+    private Task<Outcome> Load(List<(Key Key, Value? Value)> rows, WriteGuard guard) => retry(async () =>
+        await store.Execute(new BulkWriteRequest([.. rows], guard.Key, guard.Context)) switch
         {
             Stored stored => stored,
             ConditionFailed => throw new TaskSupersededException(),
@@ -111,15 +110,15 @@ internal sealed class ItemBatches(
         var actions = rows.Select(static row =>
             new TransactionAction(row.Key, row.Value is null ? ActionKind.Delete : ActionKind.Put, Value: row.Value));
         var token = NewToken();
-        return persist(async () =>
+        return retry(async () =>
         {
             var request = new CommitRequest([.. actions])
             {
                 Token = token,
-                Timeout = SweepStore.Timeout,
+                Timeout = TableStore.Timeout,
                 MayWriteTables = true,
             };
-            var outcome = await store.Execute(request).ConfigureAwait(false);
+            var outcome = await store.Execute(request);
             if (outcome is not Canceled) return outcome as Committed ?? throw ApiException.From(outcome);
             token = NewToken();
             throw ApiException.TransactionConflict();

@@ -1,7 +1,7 @@
 namespace Dynamo.DynamoDb;
 
 /// <summary>A kind of background work, which a node's <see cref="JobRunner"/> schedules, retries and reports.</summary>
-/// <param name="activity">The start of its log messages, which the name of a table follows.</param>
+/// <param name="activity">The start of its log messages, which a step's subject follows.</param>
 /// <param name="slots">The most steps that run at once. Jobs share none, so a long one delays no other.</param>
 internal abstract class Job(string activity, int slots)
 {
@@ -19,12 +19,12 @@ internal abstract class Job(string activity, int slots)
     public abstract ValueTask<IEnumerable<JobStep>?> Due(JobPoll poll);
 }
 
-/// <summary>The next step of a job on one table. Another node may take it at the same time.</summary>
+/// <summary>The next step of a job on one subject. Another node may take it at the same time.</summary>
 /// <param name="Kind">The kind of task in the status and the metrics, or null to store no failure.</param>
-/// <param name="Id">The table's id.</param>
-/// <param name="Table">The table's name.</param>
+/// <param name="Id">The subject's id.</param>
+/// <param name="Subject">The name of the table, or the location, on which it works.</param>
 /// <param name="Run">Does the work, and returns the pause before the next step.</param>
-internal sealed record JobStep(string? Kind, string Id, string Table, Func<Task<TimeSpan>> Run)
+internal sealed record JobStep(string? Kind, string Id, string Subject, Func<Task<TimeSpan>> Run)
 {
     /// <summary>The identity within the job. Steps with one key run in turn, and a new key starts at once.</summary>
     public string Key { get; init; } = Id;
@@ -38,7 +38,7 @@ internal sealed record JobStep(string? Kind, string Id, string Table, Func<Task<
     /// <summary>Returns a step that needs no pause.</summary>
     public static JobStep Of(string kind, string id, string table, Func<Task> run) => new(kind, id, table, async () =>
     {
-        await run().ConfigureAwait(false);
+        await run();
         return TimeSpan.Zero;
     });
 }

@@ -35,17 +35,17 @@ internal sealed class JobPoll(Catalog catalog, CancellationToken cancel)
     public async Task Begin(bool isWoken)
     {
         (IsWoken, Next, _states, _generation) = (isWoken, Every, null, null);
-        var archived = _archive is { IsCompletedSuccessfully: true } ? (await _archive.ConfigureAwait(false)).Count : 0;
+        var archived = _archive is { IsCompletedSuccessfully: true } ? (await _archive).Count : 0;
         if (catalog.Store.Time.GetElapsedTime(_archiveReadAt) >= Every * (int)(archived / EntriesPerPoll))
             (_archive, _archiveReadAt) = (null, catalog.Store.Time.GetTimestamp());
         var forcedGroups = catalog.Losses.ForcedGroups;
-        Tables = [.. (await catalog.List().ConfigureAwait(false)).Where(static table => !table.IsDeleting)];
+        Tables = [.. (await catalog.List()).Where(static table => !table.IsDeleting)];
         catalog.Losses.OnListed(Tables, forcedGroups);
     }
 
     /// <summary>Returns the tables, and then the backups and the deleted tables that are still needed.</summary>
     public async Task<IEnumerable<TableDefinition>> WithArchive() =>
-        Tables.Concat(await (_archive ??= catalog.ListArchive()).ConfigureAwait(false));
+        Tables.Concat(await (_archive ??= catalog.ListArchive()));
 
     public Task<Dictionary<string, SweepState>> States() => _states ??= catalog.Store.ReadStates();
 

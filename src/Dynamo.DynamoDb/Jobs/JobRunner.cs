@@ -42,24 +42,27 @@ internal sealed class JobRunner(Catalog catalog, Action<EventLevel, string, stri
     /// <summary>Runs until it is canceled. It throws nothing.</summary>
     public async Task Run(IReadOnlyList<Job> jobs, CancellationToken cancel)
     {
+        // No job may capture the host's SynchronizationContext.
+        await TableRuntime.Yield();
+
         // The nodes of a cluster often start together, and would otherwise compete for every claim.
         var delay = JobPoll.Every * TableRuntime.NextDouble();
         var poll = new JobPoll(catalog, cancel);
         for (var signal = Signal; ;)
         {
             bool isWoken;
-            do isWoken = await Pause(_polling, Min(delay, SignalCheckEvery), cancel).ConfigureAwait(false);
+            do isWoken = await Pause(_polling, Min(delay, SignalCheckEvery), cancel);
             while ((delay -= SignalCheckEvery) > TimeSpan.Zero && !isWoken && signal == Signal);
             if (cancel.IsCancellationRequested) break;
 
             var startedAt = Uptime;
             signal = Signal;
-            var error = await Try(() => Poll(jobs, poll, isWoken).WaitAsync(cancel)).ConfigureAwait(false);
+            var error = await Try(() => Poll(jobs, poll, isWoken).WaitAsync(cancel));
             if (cancel.IsCancellationRequested) break;
             Report(_polling, "Reading the tables for background work", error, WarnOfPollAfter);
 
             // A client that keeps changing tables would otherwise keep this loop running.
-            var rest = Min((Uptime - startedAt) * SweepPace.Routine, MaxRest);
+            var rest = Min((Uptime - startedAt) * JobPace.Routine, MaxRest);
             await Task.Delay(rest, Time, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             delay = (poll.Next * poll.Factor) - rest;
         }
@@ -76,7 +79,7 @@ internal sealed class JobRunner(Catalog catalog, Action<EventLevel, string, stri
     {
         try
         {
-            await action().ConfigureAwait(false);
+            await action();
             return null;
         }
         catch (Exception error)
@@ -89,10 +92,10 @@ internal sealed class JobRunner(Catalog catalog, Action<EventLevel, string, stri
 
     private async Task Poll(IReadOnlyList<Job> jobs, JobPoll poll, bool isWoken)
     {
-        await poll.Begin(isWoken).ConfigureAwait(false);
+        await poll.Begin(isWoken);
         foreach (var job in jobs)
         {
-            var error = await Try(() => StartDue(job, poll)).ConfigureAwait(false);
+            var error = await Try(() => StartDue(job, poll));
             if (poll.Cancel.IsCancellationRequested) return;
             Report(_listing.GetOrAdd(job, static _ => new()), $"Scheduling '{job.Activity}'", error, WarnOfPollAfter);
         }
@@ -100,7 +103,7 @@ internal sealed class JobRunner(Catalog catalog, Action<EventLevel, string, stri
 
     private async Task StartDue(Job job, JobPoll poll)
     {
-        if ((await job.Due(poll).ConfigureAwait(false))?.ToList() is not { } steps) return;
+        if ((await job.Due(poll))?.ToList() is not { } steps) return;
         var known = _work.GetOrAdd(job, static _ => []);
         var keys = steps.Select(static step => step.Key).ToHashSet();
         foreach (var (key, work) in known)
@@ -125,22 +128,22 @@ internal sealed class JobRunner(Catalog catalog, Action<EventLevel, string, stri
         while (work is { IsDue: true, Step: { } step })
         {
             var pause = step.RetryAfter ?? job.RetryAfter ?? TimeSpan.Zero;
-            var error = await Try(() => job.Slots.Run(Step, cancel)).ConfigureAwait(false);
+            var error = await Try(() => job.Slots.Run(Step, cancel));
             if (cancel.IsCancellationRequested) return;
 
             // A step that a poll starts also succeeds while another node has the claim, which proves no recovery.
             if (error is not null) work.FailedAt = Uptime;
             if (error is not null || job.RetryAfter is not null || Uptime - work.FailedAt >= RecoveredAfter)
-                Report(work, $"{job.Activity} {step.Table}", error, job.WarnAfter);
+                Report(work, $"{job.Activity} {step.Subject}", error, job.WarnAfter);
 
             // The cause of the failure may prevent storing it too, so the retry does not wait for that.
             if (error is not null && step.Kind is not null)
                 _ = Try(() => TaskSummaries.Record(catalog.Store, step, error));
             work.NotBefore = Uptime + pause;
             if (job.RetryAfter is null) return;
-            await Pause(work, pause, cancel).ConfigureAwait(false);
+            await Pause(work, pause, cancel);
 
-            async Task Step() => pause = await step.Run().ConfigureAwait(false);
+            async Task Step() => pause = await step.Run();
         }
     }
 

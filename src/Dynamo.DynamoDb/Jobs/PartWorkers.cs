@@ -25,8 +25,8 @@ internal sealed class PartWorkers(
     /// <summary>The number of parts that the node works on at once.</summary>
     public int Workers { get; init; } = 1;
 
-    /// <summary>The ratio for the <see cref="SweepPace"/> of each worker.</summary>
-    public int PauseRatio { get; init; } = SweepPace.Shared;
+    /// <summary>The ratio for the <see cref="JobPace"/> of each worker.</summary>
+    public int PauseRatio { get; init; } = JobPace.Shared;
 
     private INodePort Node => task.Store.Node;
 
@@ -48,9 +48,9 @@ internal sealed class PartWorkers(
     {
         // Such a node would take every part for stalled.
         if (Node.View()?.Clock.IsWrong == true) return null;
-        await Task.WhenAll(Enumerable.Range(0, Workers).Select(_ => Work(cancel))).ConfigureAwait(false);
+        await Task.WhenAll(Enumerable.Range(0, Workers).Select(_ => Work(cancel)));
         if (_failures.TryPeek(out var failure)) ExceptionDispatchInfo.Throw(failure);
-        var parts = await task.ReadParts(scan).ConfigureAwait(false);
+        var parts = await task.ReadParts(scan);
         return Array.TrueForAll(parts, static part => part.After is null)
             ? TaskTotals.Sum(parts.Select(static part => part.Totals).Append(scan.Totals))
             : null;
@@ -58,21 +58,21 @@ internal sealed class PartWorkers(
 
     private async Task Work(CancellationToken cancel)
     {
-        var pace = new SweepPace(task.Store, PauseRatio);
+        var pace = new JobPace(task.Store, PauseRatio);
         while (!_isUnwanted && _failures.Count < MaxFailures)
         {
             cancel.ThrowIfCancellationRequested();
             if (!_queue.TryDequeue(out var part))
             {
                 if (_isExhausted) return;
-                await _listing.Run(Refill, cancel).ConfigureAwait(false);
+                await _listing.Run(Refill, cancel);
                 continue;
             }
 
             try
             {
-                if (await Claim(part).ConfigureAwait(false) is { } claimed)
-                    await Process(claimed, pace, cancel).ConfigureAwait(false);
+                if (await Claim(part) is { } claimed)
+                    await Process(claimed, pace, cancel);
             }
             catch (ApiException error)
             {
@@ -81,7 +81,7 @@ internal sealed class PartWorkers(
             }
             catch (TaskSupersededException)
             {
-                if (!await isWanted().ConfigureAwait(false)) _isUnwanted = true;
+                if (!await isWanted()) _isUnwanted = true;
             }
         }
     }
@@ -90,7 +90,7 @@ internal sealed class PartWorkers(
     private async Task Refill()
     {
         if (!_queue.IsEmpty || _isExhausted) return;
-        var free = (await task.ReadParts(scan).ConfigureAwait(false)).Where(IsFree)
+        var free = (await task.ReadParts(scan)).Where(IsFree)
             .Select(part => (Part: part, Rank: RankOf(Node, new PartitionId(part.Partition))))
             .OrderBy(static choice => choice.Rank).ThenBy(static _ => TableRuntime.NextUInt64()).ToList();
         foreach (var (part, _) in free.TakeWhile((choice, i) => choice.Rank == 0 || i < 2 * Workers))
@@ -109,44 +109,44 @@ internal sealed class PartWorkers(
 
     private async Task<TaskPart?> Claim(TaskPart free)
     {
-        if (await task.Write(scan, free).ConfigureAwait(false) is not { } part) return null;
+        if (await task.Write(scan, free) is not { } part) return null;
 
         // The part may have been missing only because the scan has ended.
-        if ((await task.Read().ConfigureAwait(false))?.Scan?.Id == scan.Id) return part;
+        if ((await task.Read())?.Scan?.Id == scan.Id) return part;
         _isUnwanted = true;
-        await task.Store.CompareAndSet(task.KeyOf(scan, part), part.Context, null).ConfigureAwait(false);
+        await task.Store.CompareAndSet(task.KeyOf(scan, part), part.Context, null);
         return null;
     }
 
     // The totals are stored together with the cursor, so no item is counted twice.
-    private async Task Process(TaskPart part, SweepPace pace, CancellationToken cancel)
+    private async Task Process(TaskPart part, JobPace pace, CancellationToken cancel)
     {
         var totals = TaskTotals.Sum(part.Totals);
         var last = new PartitionId(Math.Min(part.Partition + scan.Width, Node.Ring.PartitionCount) - 1);
         while (part.After is { } after && !_isUnwanted)
         {
             var from = new ScanCursor(new PartitionId(part.Next), after);
-            var next = await page(new PartPage(from, last, totals, Guard, EndStep)).ConfigureAwait(false);
+            var next = await page(new PartPage(from, last, totals, Guard, EndStep));
             Invariant.Holds(!(next?.Partition.Index > last.Index), "A part's cursor stays in its partitions.");
             part = part with { Next = next?.Partition.Index ?? 0, After = next?.After.ToArray() };
             var worked = pace.Worked;
-            var isDue = await pace.EndPage(cancel).ConfigureAwait(false);
+            var isDue = await pace.EndPage(cancel);
             totals.Worked += pace.Worked - worked;
             part = part with { Totals = totals.Encode() };
-            if (isDue || next is null) await Save(checks: isDue).ConfigureAwait(false);
+            if (isDue || next is null) await Save(checks: isDue);
         }
 
         WriteGuard? Guard() => new WriteGuard(task.KeyOf(scan, part), part.Context);
 
         async Task EndStep()
         {
-            if (await pace.EndPage(cancel).ConfigureAwait(false)) await Save(checks: true).ConfigureAwait(false);
+            if (await pace.EndPage(cancel)) await Save(checks: true);
         }
 
         async Task Save(bool checks)
         {
-            part = await task.Write(scan, part).ConfigureAwait(false) ?? throw new TaskSupersededException();
-            if (checks && !await isWanted().ConfigureAwait(false)) throw new TaskSupersededException();
+            part = await task.Write(scan, part) ?? throw new TaskSupersededException();
+            if (checks && !await isWanted()) throw new TaskSupersededException();
         }
     }
 }

@@ -1,7 +1,7 @@
 namespace Dynamo.DynamoDb;
 
 /// <summary>Access to a table's <see cref="TaskState"/> and its parts. Every change is a compare-and-set.</summary>
-internal sealed class StoredTask(SweepStore store, string tableId)
+internal sealed class StoredTask(TableStore store, string tableId)
 {
     /// <summary>The partition key of all tasks.</summary>
     public const string Tasks = "tasks";
@@ -9,22 +9,22 @@ internal sealed class StoredTask(SweepStore store, string tableId)
     /// <summary>The name whose invalidation makes every node look for work. No table can have it.</summary>
     public const string Signal = "$sweep";
 
-    public SweepStore Store => store;
+    public TableStore Store => store;
 
     public TimeProvider Time => store.Time;
 
-    public Key Key { get; } = SweepStore.KeyOf(Tasks, tableId);
+    public Key Key { get; } = TableStore.KeyOf(Tasks, tableId);
 
     private string Parts => $"parts-{tableId}";
 
-    public Key KeyOf(SplitScan scan, TaskPart part) => SweepStore.KeyOf(Parts, $"{scan.Id} {part.Partition}");
+    public Key KeyOf(SplitScan scan, TaskPart part) => TableStore.KeyOf(Parts, $"{scan.Id} {part.Partition}");
 
     public async Task<TaskState?> Read() =>
-        store.CanSplit && await store.Read(Key).ConfigureAwait(false) is { } found ? TaskState.Of(found) : null;
+        store.CanSplit && await store.Read(Key) is { } found ? TaskState.Of(found) : null;
 
     /// <exception cref="TaskSupersededException">The state has changed since it was read.</exception>
     public async Task<TaskState> Write(TaskState state) =>
-        await store.CompareAndSet(Key, state.Context, SweepJson.Encode(state)).ConfigureAwait(false) is { } stored
+        await store.CompareAndSet(Key, state.Context, StoredJson.Encode(state)) is { } stored
             ? state with { Context = stored.Context }
             : throw new TaskSupersededException();
 
@@ -34,7 +34,7 @@ internal sealed class StoredTask(SweepStore store, string tableId)
         var scan = new SplitScan(
             TableRuntime.NewId(), Time.GetUtcNow(), from.Partition.Index, from.After.ToArray(), totals.Encode(),
             expectedItems, width);
-        await Write(state with { Scan = scan }).ConfigureAwait(false);
+        await Write(state with { Scan = scan });
         _ = store.Node.TableMailbox()?.Invalidate(Signal, store.Node.View(), Task.CompletedTask);
     }
 
@@ -44,9 +44,9 @@ internal sealed class StoredTask(SweepStore store, string tableId)
         var parts = Enumerable.Range(scan.First, store.Node.Ring.PartitionCount - scan.First)
             .Where(index => (index - scan.First) % scan.Width == 0)
             .Select(index => new TaskPart(index, "", default, index == scan.First ? scan.After : [], [])).ToArray();
-        foreach (var (_, found) in await store.List(Parts, scan.Id).ConfigureAwait(false))
+        foreach (var (_, found) in await store.List(Parts, scan.Id))
         {
-            var part = SweepJson.Decode<TaskPart>(found);
+            var part = StoredJson.Decode<TaskPart>(found);
             parts[(part.Partition - scan.First) / scan.Width] = part with { Context = found.Context };
         }
 
@@ -57,8 +57,7 @@ internal sealed class StoredTask(SweepStore store, string tableId)
     public async Task<TaskPart?> Write(SplitScan scan, TaskPart part)
     {
         var own = part with { Holder = store.Node.Self.Name, At = Time.GetUtcNow() };
-        var stored = await store.CompareAndSet(KeyOf(scan, part), part.Context, SweepJson.Encode(own))
-            .ConfigureAwait(false);
+        var stored = await store.CompareAndSet(KeyOf(scan, part), part.Context, StoredJson.Encode(own));
         return stored is null ? null : own with { Context = stored.Context };
     }
 
@@ -66,12 +65,11 @@ internal sealed class StoredTask(SweepStore store, string tableId)
     public async Task End(TaskState? state, CancellationToken cancel)
     {
         if (state is null) return;
-        var parts = await store.List(Parts).ConfigureAwait(false);
+        var parts = await store.List(Parts);
 
         // A missing part counts as not begun, so its scan must end first.
-        if (parts.Count > 0) state = await Write(state with { Scan = null }).ConfigureAwait(false);
-        await store.Change(parts, part => store.CompareAndSet(part.Key, part.Found.Context, null), cancel)
-            .ConfigureAwait(false);
-        await store.CompareAndSet(Key, state.Context, null).ConfigureAwait(false);
+        if (parts.Count > 0) state = await Write(state with { Scan = null });
+        await store.Change(parts, part => store.CompareAndSet(part.Key, part.Found.Context, null), cancel);
+        await store.CompareAndSet(Key, state.Context, null);
     }
 }

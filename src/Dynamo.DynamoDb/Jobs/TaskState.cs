@@ -23,7 +23,7 @@ internal sealed record TaskState(string Kind, string Table, string Subject)
     [JsonIgnore]
     public ReadOnlyMemory<byte> Context { get; init; }
 
-    public static TaskState Of(Found found) => SweepJson.Decode<TaskState>(found) with { Context = found.Context };
+    public static TaskState Of(Found found) => StoredJson.Decode<TaskState>(found) with { Context = found.Context };
 }
 
 /// <summary>The number of processed items, and the finished share if it is known.</summary>
@@ -61,7 +61,7 @@ internal sealed class TaskTotals
 {
     public long Items { get; set; }
 
-    /// <inheritdoc cref="SweepPace.Worked"/>
+    /// <inheritdoc cref="JobPace.Worked"/>
     public TimeSpan Worked { get; set; }
 
     public TableStatistics Statistics { get; init; } = new();
@@ -99,7 +99,7 @@ internal sealed class TaskTotals
 }
 
 /// <summary>The stored form of the sweep's records.</summary>
-internal static class SweepJson
+internal static class StoredJson
 {
     public static Value Encode<T>(T record) =>
         new() { Body = TableCodec.Serialize(record), ContentType = "application/json" };

@@ -13,7 +13,7 @@ internal static class TaskSummaries
     private static readonly TimeSpan FailureLifetime = TimeSpan.FromMinutes(2), RecordEvery = TimeSpan.FromSeconds(30);
 
     /// <summary>Returns the tasks that are running or failing. It reports its own failure as their error.</summary>
-    public static async Task<ImmutableArray<TaskSummary>> Read(SweepStore store, IEnumerable<TableDefinition> tables)
+    public static async Task<ImmutableArray<TaskSummary>> Read(TableStore store, IEnumerable<TableDefinition> tables)
     {
         if (store.Node.BucketTypes.GetValueOrDefault(TableType.Name) is not { IsActive: true }) return [];
         var tasks = new Dictionary<(string Kind, string Id), TaskSummary>();
@@ -28,16 +28,16 @@ internal static class TaskSummaries
 
         try
         {
-            foreach (var (key, found) in await store.List(StoredTask.Tasks).ConfigureAwait(false))
+            foreach (var (key, found) in await store.List(StoredTask.Tasks))
             {
                 var (id, state) = (Encoding.UTF8.GetString(key.SortKey), TaskState.Of(found));
                 if (state is { Scan: null, Reported: null, Copy: null or { Stage: CopyStage.Done } }) continue;
-                tasks[(state.Kind, id)] = await Summarize(new StoredTask(store, id), state).ConfigureAwait(false);
+                tasks[(state.Kind, id)] = await Summarize(new StoredTask(store, id), state);
             }
 
-            foreach (var (_, found) in await store.List(Failures).ConfigureAwait(false))
+            foreach (var (_, found) in await store.List(Failures))
             {
-                var failure = SweepJson.Decode<TaskFailure>(found);
+                var failure = StoredJson.Decode<TaskFailure>(found);
                 var known = tasks.GetValueOrDefault((failure.Kind, failure.Id));
                 if (known is null && !failure.IsLasting) continue;
                 tasks[(failure.Kind, failure.Id)] = (known ?? new TaskSummary(failure.Kind, failure.Table)) with
@@ -56,23 +56,22 @@ internal static class TaskSummaries
     }
 
     /// <summary>Stores a task's failure, unless one has just been stored.</summary>
-    public static async Task Record(SweepStore store, JobStep step, Exception error)
+    public static async Task Record(TableStore store, JobStep step, Exception error)
     {
         var message = $"{store.Node.Self}: {error.Message}";
-        var failure = new TaskFailure(step.Kind!, step.Id, step.Table, message, store.Time.GetUtcNow())
+        var failure = new TaskFailure(step.Kind!, step.Id, step.Subject, message, store.Time.GetUtcNow())
         {
             IsLasting = error is TaskAbandonedException,
         };
-        var key = SweepStore.KeyOf(Failures, $"{failure.Kind} {failure.Id}");
-        var found = await store.Read(key).ConfigureAwait(false);
-        if (found is not null && SweepJson.Decode<TaskFailure>(found) is var earlier)
+        var key = TableStore.KeyOf(Failures, $"{failure.Kind} {failure.Id}");
+        var found = await store.Read(key);
+        if (found is not null && StoredJson.Decode<TaskFailure>(found) is var earlier)
         {
             if ((failure.At - earlier.At).Duration() < RecordEvery && !failure.IsLasting) return;
             failure = failure with { Since = earlier.Since, IsLasting = true };
         }
 
-        await store.CompareAndSet(key, found?.Context ?? default, SweepJson.Encode(failure), FailureLifetime)
-            .ConfigureAwait(false);
+        await store.CompareAndSet(key, found?.Context ?? default, StoredJson.Encode(failure), FailureLifetime);
     }
 
     private static async Task<TaskSummary> Summarize(StoredTask task, TaskState state)
@@ -80,7 +79,7 @@ internal static class TaskSummaries
         var summary = new TaskSummary(state.Kind, state.Table);
         if (state.Reported is { } own) return summary with { Items = own.Items, Progress = own.Fraction };
         if (state.Scan is not { } scan) return summary with { Items = TaskTotals.Sum(state.Copy!.Scanned).Items };
-        var parts = await task.ReadParts(scan).ConfigureAwait(false);
+        var parts = await task.ReadParts(scan);
         var done = Array.FindAll(parts, static part => part.After is null);
         var (items, before) = (ItemsOf(parts), TaskTotals.Sum(scan.Totals).Items);
 

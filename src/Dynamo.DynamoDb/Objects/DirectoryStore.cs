@@ -58,10 +58,10 @@ internal sealed class DirectoryStore(string root, string keyPrefix = "") : IObje
     public async IAsyncEnumerable<StoredObject> List(string prefix, [EnumeratorCancellation] CancellationToken cancel)
     {
         var parent = ObjectStoreException.RequirePrefix(prefix)[..(prefix.LastIndexOf('/') + 1)];
-        foreach (var entry in await Run(() => EntriesOf(parent, prefix), cancel).ConfigureAwait(false))
+        foreach (var entry in await Run(() => EntriesOf(parent, prefix), cancel))
         {
             if (entry.Key[^1] != '/') yield return entry;
-            else await foreach (var nested in List(entry.Key, cancel).ConfigureAwait(false)) yield return nested;
+            else await foreach (var nested in List(entry.Key, cancel)) yield return nested;
         }
     }
 
@@ -195,7 +195,7 @@ internal sealed class DirectoryStore(string root, string keyPrefix = "") : IObje
         {
 #pragma warning disable RS0030 // The simulator has its own store.
             return await Task.Factory.StartNew(Checked, cancel, TaskCreationOptions.LongRunning, TaskScheduler.Default)
-                .WaitAsync(Timeout, TimeProvider.System, cancel).ConfigureAwait(false);
+                .WaitAsync(Timeout, TimeProvider.System, cancel);
 #pragma warning restore RS0030
         }
         catch (Exception error) when (error is UnauthorizedAccessException or TimeoutException

@@ -36,7 +36,7 @@ internal interface IObjectStore
 
     /// <summary>Returns a range, not empty, of an object that has not changed since it was listed.</summary>
     async Task<byte[]> GetRange(StoredObject listed, long offset, int count, CancellationToken cancel) =>
-        await Get(listed.Key, cancel).ConfigureAwait(false) is { } content && content.Length == listed.Size
+        await Get(listed.Key, cancel) is { } content && content.Length == listed.Size
             ? content.AsSpan((int)offset, count).ToArray()
             : throw ObjectStoreException.Changed(this, listed.Key);
 }

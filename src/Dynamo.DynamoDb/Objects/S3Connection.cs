@@ -42,7 +42,7 @@ internal sealed class S3Connection : IDisposable
         try
         {
             // The SDK reads the body of a listing or an error without the token.
-            return await send(_client.Value, idle).WaitAsync(idle.Token).ConfigureAwait(false);
+            return await send(_client.Value, idle).WaitAsync(idle.Token);
         }
         catch (Exception error) when (error is not (ObjectStoreException or OutOfMemoryException))
         {
@@ -140,7 +140,7 @@ internal sealed class S3Connection : IDisposable
             if (url.Scheme == endpoint.Scheme
                 && $".{url.Authority}".EndsWith($".{endpoint.Authority}", StringComparison.OrdinalIgnoreCase))
             {
-                var response = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
+                var response = await base.SendAsync(request, cancellationToken);
                 if ((int)response.StatusCode is < 300 or >= 400) return response;
                 response.Dispose();
             }

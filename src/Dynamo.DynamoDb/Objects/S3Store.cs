@@ -20,7 +20,7 @@ internal sealed class S3Store(S3Connection connection, ObjectLocation location, 
     {
         try
         {
-            await connection.Send(location, "write", key, Send, cancel).ConfigureAwait(false);
+            await connection.Send(location, "write", key, Send, cancel);
         }
         catch (ObjectStoreException error) when (error.Fault == ObjectFault.Unavailable)
         {
@@ -55,7 +55,7 @@ internal sealed class S3Store(S3Connection connection, ObjectLocation location, 
     public async Task<byte[]> GetRange(StoredObject listed, long offset, int count, CancellationToken cancel)
     {
         var request = new GetObjectRequest { ByteRange = new(offset, offset + count - 1), EtagToMatch = listed.ETag };
-        var content = await Download(listed.Key, request, cancel).ConfigureAwait(false);
+        var content = await Download(listed.Key, request, cancel);
         return content?.Length == count ? content : throw ObjectStoreException.Changed(this, listed.Key);
     }
 
@@ -70,8 +70,7 @@ internal sealed class S3Store(S3Connection connection, ObjectLocation location, 
         do
         {
             var page = await connection.Send(
-                location, "list", prefix, (client, idle) => client.ListObjectsV2Async(request, idle.Token), cancel)
-                .ConfigureAwait(false);
+                location, "list", prefix, (client, idle) => client.ListObjectsV2Async(request, idle.Token), cancel);
 
             // The SDK reads any web page as an empty listing.
             if (page.Name is null || page is { IsTruncated: true, NextContinuationToken: null or "" })
@@ -102,7 +101,7 @@ internal sealed class S3Store(S3Connection connection, ObjectLocation location, 
     {
         try
         {
-            return await request.ConfigureAwait(false);
+            return await request;
         }
         catch (AmazonS3Exception error)
             when (error is { ErrorCode: "NoSuchKey" } or { StatusCode: HttpStatusCode.PreconditionFailed })
@@ -120,12 +119,12 @@ internal sealed class S3Store(S3Connection connection, ObjectLocation location, 
             request.BucketName = location.Bucket;
             request.Key = KeyOf(key);
             request.ExpectedBucketOwner = headers.BucketOwner;
-            using var response = await OrMissing(client.GetObjectAsync(request, idle.Token)).ConfigureAwait(false);
+            using var response = await OrMissing(client.GetObjectAsync(request, idle.Token));
             if (response is null) return null;
             if (response.ContentLength > IObjectStore.MaxBytes) throw ObjectStoreException.TooLarge(this, key);
             var content = new ArrayBufferWriter<byte>((int)Math.Max(response.ContentLength, 0) + ReadBytes);
-            while (await response.ResponseStream.ReadAsync(content.GetMemory(ReadBytes), idle.Token)
-                .ConfigureAwait(false) is > 0 and var count)
+            int count;
+            while ((count = await response.ResponseStream.ReadAsync(content.GetMemory(ReadBytes), idle.Token)) > 0)
             {
                 idle.Reset();
                 content.Advance(count);

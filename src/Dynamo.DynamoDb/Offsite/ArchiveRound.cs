@@ -5,7 +5,7 @@ namespace Dynamo.DynamoDb;
 
 /// <summary>One attempt to upload and commit the changes of all tables since the previous round.</summary>
 internal sealed class ArchiveRound(
-    DynamoDbService service, SweepStore store, OffsiteState state, Timeline timeline, CancellationToken cancel)
+    DynamoDbService service, TableStore store, OffsiteState state, Timeline timeline, CancellationToken cancel)
 {
     private readonly long _round = (state.Commit?.Round ?? 0) + 1;
     private readonly List<ChangePack> _packs = [];
@@ -16,39 +16,37 @@ internal sealed class ArchiveRound(
     private OffsiteBackups Offsite => service.Offsite;
 
     /// <summary>Runs a round, and stores its error for the status.</summary>
-    public static async Task Run(DynamoDbService service, SweepStore store, CancellationToken cancel)
+    public static async Task Run(DynamoDbService service, TableStore store, CancellationToken cancel)
     {
-        if (await service.Offsite.ReadState().ConfigureAwait(false) is not { } state) return;
+        if (await service.Offsite.ReadState() is not { } state) return;
         try
         {
-            var timeline = await service.Offsite.OpenOwn(state, cancel).ConfigureAwait(false);
-            if (service.Offsite.ReadKeys() is { } keys) await timeline.AddKey(keys).ConfigureAwait(false);
-            await new ArchiveRound(service, store, state, timeline, cancel).Archive().ConfigureAwait(false);
+            var timeline = await service.Offsite.OpenOwn(state, cancel);
+            if (service.Offsite.ReadKeys() is { } keys) await timeline.AddKey(keys);
+            await new ArchiveRound(service, store, state, timeline, cancel).Archive();
         }
         catch (IOException error)
         {
-            await state.Change(store, old => old with { Error = $"{service.Node.Self}: {error.Message}" })
-                .ConfigureAwait(false);
+            await state.Change(store, old => old with { Error = $"{service.Node.Self}: {error.Message}" });
             throw;
         }
     }
 
     private async Task Archive()
     {
-        var previous = await Offsite.ReadRound(state, timeline).ConfigureAwait(false);
+        var previous = await Offsite.ReadRound(state, timeline);
         var known = previous?.Tables ?? [];
 
         // These scans have ended before any drain begins, so they have seen no change that a restore skips.
-        var scans = await BaseScan.List(store).ConfigureAwait(false);
-        _time = TableLog.TimeOf(await Offsite.ReadClock().ConfigureAwait(false));
+        var scans = await BaseScan.List(store);
+        _time = TableLog.TimeOf(await Offsite.ReadClock());
 
         // A deleted table is read once more, for the rest of the transactions in the previous cut.
-        var listed = (await service.Catalog.ListAll().ConfigureAwait(false))
+        var listed = (await service.Catalog.ListAll())
             .Where(table => IsLive(table) || known.ContainsKey(table.Id)).DistinctBy(static table => table.Id).ToList();
         var drained = new ConcurrentDictionary<string, LogExtent?>();
-        await SweepStore.ForEach(
-            listed, async table => drained[table.Id] = await Drain(table).ConfigureAwait(false), cancel)
-                .ConfigureAwait(false);
+        await TableStore.ForEach(
+            listed, async table => drained[table.Id] = await Drain(table), cancel);
 
         var (tables, continued) = (new Dictionary<string, OffsiteTable>(), new HashSet<string>());
         foreach (var table in listed)
@@ -62,7 +60,7 @@ internal sealed class ArchiveRound(
                 var old = known.GetValueOrDefault(table.Id) ?? (history.Offsite!.FromCreation
                     ? entry with { Ends = new long[ends.Length], Base = new OffsiteBase(_round - 1, Pages: 0) }
                     : null);
-                if (old?.Log == entry.Log && await TryUpload(table, old.Ends, ends).ConfigureAwait(false))
+                if (old?.Log == entry.Log && await TryUpload(table, old.Ends, ends))
                 {
                     continued.Add(table.Id);
                     entry = Continue(old, entry, scans.Find(scan => scan.IsFor(timeline.Id, table.Id, old.NextBase)));
@@ -75,11 +73,10 @@ internal sealed class ArchiveRound(
             if (IsLive(table)) tables[table.Id] = entry;
         }
 
-        await EndPack().ConfigureAwait(false);
+        await EndPack();
         var isClosed = known.All(table => table.Value.Base is null || continued.Contains(table.Key));
         if (!isClosed) service.Warn("Changes were trimmed before their off-site upload. Their tables get new bases.");
-        await Commit(await UploadManifest(previous, tables).ConfigureAwait(false), isClosed ? previous : null)
-            .ConfigureAwait(false);
+        await Commit(await UploadManifest(previous, tables), isClosed ? previous : null);
     }
 
     private static bool IsLive(TableDefinition table) =>
@@ -91,14 +88,13 @@ internal sealed class ArchiveRound(
         if (table.History?.Offsite?.Timeline == timeline.Id && table.History.Generation == state.Generation)
         {
             return table.History.CompleteAt is null ? null
-                : await Offsite.Persist(new TableLog(store, table).Drain, cancel).ConfigureAwait(false);
+                : await Offsite.Retry(new TableLog(store, table).Drain, cancel);
         }
 
         if (!IsLive(table)) return null;
         await service.Histories.Change(table, drains: false, (current, _) =>
             current.History!.Offsite?.Timeline == timeline.Id ? current
-            : current with { History = current.History with { Offsite = new(timeline.Id, FromCreation: false) } })
-                .ConfigureAwait(false);
+            : current with { History = current.History with { Offsite = new(timeline.Id, FromCreation: false) } });
         service.Jobs.Wake();
         return null;
     }
@@ -112,14 +108,13 @@ internal sealed class ArchiveRound(
             for (var next = starts[shard]; next != ends[shard];)
             {
                 if (next > ends[shard]) return false;
-                var slice = await Offsite.Persist(() => log.Read(shard, next, ends[shard] - next), cancel)
-                    .ConfigureAwait(false);
+                var slice = await Offsite.Retry(() => log.Read(shard, next, ends[shard] - next), cancel);
                 if (slice.Pages.IsEmpty) return false;
                 foreach (var (name, change) in slice.Pages.SelectMany(static page => page.Entries))
                     _pack.Add(table.Id, name.Span, change.New, change);
                 next += slice.Pages.Length;
                 _pages[table.Id] = _pages.GetValueOrDefault(table.Id) + slice.Pages.Length;
-                if (_pack.IsFull(store.Limits)) await EndPack().ConfigureAwait(false);
+                if (_pack.IsFull(store.Limits)) await EndPack();
             }
         }
 
@@ -129,7 +124,7 @@ internal sealed class ArchiveRound(
     private async Task EndPack()
     {
         if (_pages.Count == 0) return;
-        _packs.Add(new ChangePack(await Put("changes", _pack.Content).ConfigureAwait(false), _pages));
+        _packs.Add(new ChangePack(await Put("changes", _pack.Content), _pages));
         _pack = new RowPack();
         _pages = [];
     }
@@ -160,9 +155,9 @@ internal sealed class ArchiveRound(
         var manifest = new OffsiteManifest(_round, _time, previous?.Name, [.. _packs]);
         var cost = changed.Count + (last?.ChangedInAll ?? 0);
         manifest = cost > 4 * tables.Count || state.Damage is not null
-            ? manifest with { Snapshot = await Put("tables", TableCodec.Serialize(tables)).ConfigureAwait(false) }
+            ? manifest with { Snapshot = await Put("tables", TableCodec.Serialize(tables)) }
             : manifest with { Snapshot = last?.Snapshot, Changed = changed, ChangedInAll = cost };
-        var name = await Put("manifest", TableCodec.Serialize(manifest)).ConfigureAwait(false);
+        var name = await Put("manifest", TableCodec.Serialize(manifest));
         return new OffsiteRound(name, manifest, tables);
     }
 
@@ -173,11 +168,11 @@ internal sealed class ArchiveRound(
         var commit = new OffsiteCommit(_round, point?.Manifest.Time ?? _time, kind, round.Name.Split('-')[^1]);
 
         // A copy of the cluster may have committed meanwhile, or a loss may have changed what was read.
-        await Offsite.Persist(() => Offsite.OpenOwn(state, cancel), cancel).ConfigureAwait(false);
+        await Offsite.Retry(() => Offsite.OpenOwn(state, cancel), cancel);
         await state.Change(store, current => current.Commit == state.Commit
             ? current with { Commit = commit, ArchivedUntil = _time, WantsBases = wantsBases }
-            : throw new TaskSupersededException()).ConfigureAwait(false);
-        await timeline.PutCommit(commit).ConfigureAwait(false);
+            : throw new TaskSupersededException());
+        await timeline.PutCommit(commit);
         await state.Change(store, current => current.Commit != commit ? current : current with
         {
             Error = null,
@@ -185,9 +180,9 @@ internal sealed class ArchiveRound(
             Point = point is null ? current.Point : commit,
             Unprotected = [.. round.Unprotected().Union(point?.Unprotected() ?? current.Unprotected)],
             UnverifiedRound = kind == PointKind.Partial ? _round : current.UnverifiedRound,
-        }).ConfigureAwait(false);
+        });
     }
 
     private Task<string> Put(string kind, ReadOnlyMemory<byte> content) =>
-        Offsite.Persist(() => timeline.Put(Timeline.GroupOf(_round, kind), content), cancel);
+        Offsite.Retry(() => timeline.Put(Timeline.GroupOf(_round, kind), content), cancel);
 }

@@ -18,23 +18,23 @@ internal sealed record BaseScan(string TimelineId, string Table, long Round)
 
     private ReadOnlyMemory<byte> Context { get; init; }
 
-    private Key Key => SweepStore.KeyOf(Scans, $"{TimelineId} {Table} {Round}");
+    private Key Key => TableStore.KeyOf(Scans, $"{TimelineId} {Table} {Round}");
 
-    public static async Task<List<BaseScan>> List(SweepStore store) => (await store.List(Scans).ConfigureAwait(false))
-        .ConvertAll(static row => SweepJson.Decode<BaseScan>(row.Found) with { Context = row.Found.Context });
+    public static async Task<List<BaseScan>> List(TableStore store) => (await store.List(Scans))
+        .ConvertAll(static row => StoredJson.Decode<BaseScan>(row.Found) with { Context = row.Found.Context });
 
     /// <summary>Uploads the requested bases. They take turns, so that a large table holds up no other.</summary>
-    public static async Task Run(DynamoDbService service, SweepStore store, CancellationToken cancel)
+    public static async Task Run(DynamoDbService service, TableStore store, CancellationToken cancel)
     {
         var offsite = service.Offsite;
         while (offsite.Leads)
         {
             // The scans are read first, or a newer one could be taken for obsolete.
-            var stored = await List(store).ConfigureAwait(false);
-            if (await offsite.ReadState().ConfigureAwait(false) is not { Error: null } state
+            var stored = await List(store);
+            if (await offsite.ReadState() is not { Error: null } state
                 || (stored is [] && !state.WantsBases)) return;
-            var timeline = await offsite.OpenOwn(state, cancel).ConfigureAwait(false);
-            if (await offsite.ReadRound(state, timeline).ConfigureAwait(false) is not { } round) return;
+            var timeline = await offsite.OpenOwn(state, cancel);
+            if (await offsite.ReadRound(state, timeline) is not { } round) return;
             List<BaseScan> wanted =
             [
                 .. from table in round.Tables
@@ -42,12 +42,10 @@ internal sealed record BaseScan(string TimelineId, string Table, long Round)
                    select stored.Find(scan => scan.IsFor(state.Timeline, table.Key, table.Value.NextBase))
                        ?? new BaseScan(state.Timeline, table.Key, table.Value.NextBase!.Round),
             ];
-            await store.Change(stored.Except(wanted), old => store.CompareAndSet(old.Key, old.Context, null), cancel)
-                .ConfigureAwait(false);
+            await store.Change(stored.Except(wanted), old => store.CompareAndSet(old.Key, old.Context, null), cancel);
             wanted.RemoveAll(static scan => scan.After is null);
             if (wanted.Count == 0) return;
-            foreach (var scan in wanted) await scan.UploadObject(service, store, timeline, cancel)
-                .ConfigureAwait(false);
+            foreach (var scan in wanted) await scan.UploadObject(service, store, timeline, cancel);
         }
     }
 
@@ -55,23 +53,21 @@ internal sealed record BaseScan(string TimelineId, string Table, long Round)
         (TimelineId, Table, Round) == (timeline, table, requested?.Round);
 
     private async Task UploadObject(
-        DynamoDbService service, SweepStore store, Timeline timeline, CancellationToken cancel)
+        DynamoDbService service, TableStore store, Timeline timeline, CancellationToken cancel)
     {
-        var (pack, pace) = (new RowPack(Head), new SweepPace(store, SweepPace.Prompt));
+        var (pack, pace) = (new RowPack(Head), new JobPace(store, JobPace.Prompt));
         ScanCursor? next = new ScanCursor(new PartitionId(Partition), After);
         while (next is { } from && !pack.IsFull(store.Limits))
         {
             var page = await service.Offsite
-                .Persist(() => store.Scan(TableType.BucketOf(Table), from, abortsUncaptured: true), cancel)
-                    .ConfigureAwait(false);
+                .Retry(() => store.Scan(TableType.BucketOf(Table), from, abortsUncaptured: true), cancel);
             foreach (var (key, found) in page.Items) pack.Add(Table, key.Name, found.Siblings[0].Value);
             next = page.Next;
-            await pace.EndPage(cancel).ConfigureAwait(false);
+            await pace.EndPage(cancel);
         }
 
-        var head = pack.Count == 0 ? Head : await timeline.Put(Timeline.GroupOf(Round, Table), pack.Content)
-            .ConfigureAwait(false);
+        var head = pack.Count == 0 ? Head : await timeline.Put(Timeline.GroupOf(Round, Table), pack.Content);
         var reached = this with { Head = head, Partition = next?.Partition.Index ?? 0, After = next?.After.ToArray() };
-        await store.CompareAndSet(Key, Context, SweepJson.Encode(reached)).ConfigureAwait(false);
+        await store.CompareAndSet(Key, Context, StoredJson.Encode(reached));
     }
 }

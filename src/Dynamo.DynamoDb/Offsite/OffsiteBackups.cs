@@ -27,7 +27,7 @@ internal sealed class OffsiteBackups(DynamoDbService service)
 
     public string[] Addresses => (service.Node as IInternalNodePort)?.Addresses ?? [];
 
-    private SweepStore Store => service.Store;
+    private TableStore Store => service.Store;
 
     public KeyFile? ReadKeys() => KeyFile.Read(Settings.KeyFile);
 
@@ -35,20 +35,20 @@ internal sealed class OffsiteBackups(DynamoDbService service)
 
     /// <summary>Returns the state of the running timeline, or null.</summary>
     public async Task<OffsiteState?> ReadState() =>
-        await OffsiteState.Read(Store).ConfigureAwait(false) is { IsStopped: false } state ? state : null;
+        await OffsiteState.Read(Store) is { IsStopped: false } state ? state : null;
 
     /// <summary>Returns the extent of an unused log, for its generation and its trusted time.</summary>
     public async Task<LogExtent> ReadClock()
     {
         var request = new LogExtentRequest(TableType.CatalogBucket, new LogId(0, Shards: 1), Drains: false);
-        var outcome = await Store.Execute(request).ConfigureAwait(false);
+        var outcome = await Store.Execute(request);
         return outcome as LogExtent ?? throw ApiException.From(outcome);
     }
 
     /// <summary>Throws if the cluster has been restored, or has lost data, since its timeline began.</summary>
     public async Task CheckGeneration(OffsiteState state)
     {
-        if ((await ReadClock().ConfigureAwait(false)).Generation != state.Generation)
+        if ((await ReadClock()).Generation != state.Generation)
             throw new TimelineEndedException($"The cluster has been restored or has accepted a loss. {StartAgain}");
     }
 
@@ -58,24 +58,24 @@ internal sealed class OffsiteBackups(DynamoDbService service)
     {
         if (state.Addresses is [_, ..] && !state.Addresses.Intersect(Addresses).Any())
             throw new TimelineEndedException($"All nodes have new addresses, so this may be a copy. {StartAgain}");
-        await CheckGeneration(state).ConfigureAwait(false);
-        var timeline = await Open(state.Timeline, cancel).ConfigureAwait(false);
+        await CheckGeneration(state);
+        var timeline = await Open(state.Timeline, cancel);
         if (Settings.KeyFile is not null && !timeline.IsEncrypted)
             throw new TimelineEndedException($"The timeline was started without dynamo.offsite.key-file. {StartAgain}");
 
         // Retention may have deleted the commits that follow those of an old copy of the cluster.
         var round = state.Commit?.Round ?? 0;
-        var isUploaded = await timeline.ListCommits(round).ConfigureAwait(false) is [var only] && only == state.Commit;
-        var commits = await timeline.ListCommits(isUploaded ? round + 1 : null).ConfigureAwait(false);
+        var isUploaded = await timeline.ListCommits(round) is [var only] && only == state.Commit;
+        var commits = await timeline.ListCommits(isUploaded ? round + 1 : null);
         if (commits.Exists(commit => commit.Round >= round && commit != state.Commit))
         {
-            if ((await ReadState().ConfigureAwait(false))?.Commit != state.Commit) throw new TaskSupersededException();
+            if ((await ReadState())?.Commit != state.Commit) throw new TaskSupersededException();
             throw new TimelineEndedException(
                 "Another cluster, of which this is a copy or the original, has continued the timeline after "
                 + $"{OffsiteCommit.Show(state.ArchivedUntil)}. {StartAgain}");
         }
 
-        if (!isUploaded && state.Commit is { } last) await timeline.PutCommit(last).ConfigureAwait(false);
+        if (!isUploaded && state.Commit is { } last) await timeline.PutCommit(last);
         return timeline;
     }
 
@@ -85,7 +85,7 @@ internal sealed class OffsiteBackups(DynamoDbService service)
         if (state.Commit?.Manifest() is not { } name) return null;
         try
         {
-            return await OffsiteRound.Read(timeline, name).ConfigureAwait(false);
+            return await OffsiteRound.Read(timeline, name);
         }
         catch (DamagedObjectException damage)
         {
@@ -97,15 +97,15 @@ internal sealed class OffsiteBackups(DynamoDbService service)
     /// <summary>Returns a new, empty table with capture from its first write, if a timeline is running.</summary>
     public async Task<TableDefinition> Enroll(TableDefinition table)
     {
-        if (!IsConfigured || await ReadState().ConfigureAwait(false) is not { } state) return table;
-        if (table.History is null) table = await service.Histories.Begin(table, viewType: null).ConfigureAwait(false);
+        if (!IsConfigured || await ReadState() is not { } state) return table;
+        if (table.History is null) table = await service.Histories.Begin(table, viewType: null);
         return table with { History = table.History! with { Offsite = new(state.Timeline, FromCreation: true) } };
     }
 
     /// <summary>Returns the age up to which a marked table's log is needed, or null if the mark is obsolete.</summary>
     public async Task<TimeSpan?> RetentionOf(TableDefinition table, DateTimeOffset now)
     {
-        if (table.History?.Offsite is not { } mark || await ReadState().ConfigureAwait(false) is not { } state
+        if (table.History?.Offsite is not { } mark || await ReadState() is not { } state
             || (state.Timeline, state.Generation) != (mark.Timeline, table.History.Generation)) return null;
         var limit = service.FreeDiskBytes() < MinFreeBytes ? MinBacklog : MaxBacklog;
         var age = now - state.ArchivedUntil + MinBacklog is var needed && needed < limit ? needed : limit;
@@ -113,19 +113,19 @@ internal sealed class OffsiteBackups(DynamoDbService service)
     }
 
     /// <summary>Repeats a request for a while, so that a brief fault does not make a long step begin again.</summary>
-    public async Task<T> Persist<T>(Func<Task<T>> request, CancellationToken cancel)
+    public async Task<T> Retry<T>(Func<Task<T>> request, CancellationToken cancel)
     {
         for (long? failedAt = null; ;)
         {
             cancel.ThrowIfCancellationRequested();
             try
             {
-                return await request().ConfigureAwait(false);
+                return await request();
             }
             catch (Exception error) when (error is ApiException or ObjectStoreException
                 && service.Time.GetElapsedTime(failedAt ??= service.Time.GetTimestamp()) < RetryFor)
             {
-                await Task.Delay(RetryDelay, service.Time, cancel).ConfigureAwait(false);
+                await Task.Delay(RetryDelay, service.Time, cancel);
             }
         }
     }

@@ -21,16 +21,16 @@ internal sealed record OffsiteImage(DateTimeOffset Time, string Index)
     /// <summary>Deletes old images and unfinished uploads, counting back from the newest image.</summary>
     public static async Task Expire(Timeline timeline, TimeSpan retention, DateTimeOffset now)
     {
-        var images = (await List(timeline).ConfigureAwait(false)).FindAll(image => image.Time <= now);
-        var indexes = await timeline.List(Indexes).ToHashSetAsync().ConfigureAwait(false);
+        var images = (await List(timeline)).FindAll(image => image.Time <= now);
+        var indexes = await timeline.List(Indexes).ToHashSetAsync();
         var whole = images.FindAll(image => indexes.Contains(image.Index));
         var first = whole.FindLast(image => whole[^1].Time - image.Time >= retention);
         var names = timeline.List(Receipts).Concat(timeline.List(Indexes)).Concat(timeline.List(Chunks));
-        await foreach (var name in names.ConfigureAwait(false))
+        await foreach (var name in names)
         {
             var time = TimeOf(name);
             if (time < first?.Time || (now - time > MaxUploadTime && !images.Exists(image => image.Time == time)))
-                await timeline.Delete(name).ConfigureAwait(false);
+                await timeline.Delete(name);
         }
     }
 
@@ -43,8 +43,8 @@ internal sealed record OffsiteImage(DateTimeOffset Time, string Index)
     /// <exception cref="DamagedObjectException">A part of the image is damaged.</exception>
     public async Task Verify(Timeline timeline)
     {
-        foreach (var chunks in (await ReadFiles(timeline).ConfigureAwait(false)).Values)
-            foreach (var chunk in chunks) await timeline.Get(chunk).ConfigureAwait(false);
+        foreach (var chunks in (await ReadFiles(timeline)).Values)
+            foreach (var chunk in chunks) await timeline.Get(chunk);
     }
 
     private static DateTimeOffset? TimeOf(string name) => OffsiteCommit.ParseStamp(name.Split('/', '-')[1]);

@@ -3,7 +3,7 @@ namespace Dynamo.DynamoDb;
 /// <summary>A job of off-site backups, which one node repeats at a fraction of the interval between rounds.</summary>
 internal sealed class OffsiteJob(
     DynamoDbService service, string activity, double rounds,
-    Func<DynamoDbService, SweepStore, CancellationToken, Task> run) : Job(activity, slots: 1)
+    Func<DynamoDbService, TableStore, CancellationToken, Task> run) : Job(activity, slots: 1)
 {
     public override TimeSpan? RetryAfter => Interval / 2;
 
@@ -25,7 +25,7 @@ internal sealed class OffsiteJob(
     {
         if (!service.Offsite.Leads) return Interval / 4;
         var startedAt = service.Time.GetTimestamp();
-        await run(service, service.Store, cancel).ConfigureAwait(false);
+        await run(service, service.Store, cancel);
         return Interval * Math.Max(0.1, 1 - (service.Time.GetElapsedTime(startedAt) / Interval));
     }
 }

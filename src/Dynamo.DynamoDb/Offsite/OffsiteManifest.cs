@@ -69,9 +69,9 @@ internal sealed record OffsiteRound(string Name, OffsiteManifest Manifest, Dicti
 
     public static async Task<OffsiteRound> Read(Timeline timeline, string name)
     {
-        var manifest = await timeline.GetJson<OffsiteManifest>(name).ConfigureAwait(false);
+        var manifest = await timeline.GetJson<OffsiteManifest>(name);
         var tables = manifest.Snapshot is null ? []
-            : await timeline.GetJson<Dictionary<string, OffsiteTable>>(manifest.Snapshot).ConfigureAwait(false);
+            : await timeline.GetJson<Dictionary<string, OffsiteTable>>(manifest.Snapshot);
         foreach (var (id, table) in manifest.Changed)
         {
             if (table is null) tables.Remove(id);

@@ -19,7 +19,7 @@ internal sealed class OffsiteOperations(ApiCall call)
 
     private OffsiteBackups Offsite => call.Service.Offsite;
 
-    private SweepStore Store => call.Service.Store;
+    private TableStore Store => call.Service.Store;
 
     private static ApiOperation Of<T>(string name, Right permission, Func<OffsiteOperations, Task<T>> serve)
     {
@@ -29,7 +29,7 @@ internal sealed class OffsiteOperations(ApiCall call)
         {
             try
             {
-                call.Response.WriteResult(await serve(new OffsiteOperations(call)).ConfigureAwait(false));
+                call.Response.WriteResult(await serve(new OffsiteOperations(call)));
             }
             catch (TaskSupersededException)
             {
@@ -46,33 +46,31 @@ internal sealed class OffsiteOperations(ApiCall call)
 
     private async Task<OffsiteSummary?> Describe()
     {
-        var tables = await call.Catalog.List().ConfigureAwait(false);
-        return await OffsiteState.Summarize(Store, call.Service.Objects.Offsite?.Location.ToString(), tables)
-            .ConfigureAwait(false);
+        var tables = await call.Catalog.List();
+        return await OffsiteState.Summarize(Store, call.Service.Objects.Offsite?.Location.ToString(), tables);
     }
 
     // Fails unless this node can read the timeline, and the cluster may write to it.
     private async Task<OffsiteSummary> Check()
     {
-        var state = await RequireState().ConfigureAwait(false);
-        var timeline = await Offsite.OpenOwn(state, default).ConfigureAwait(false);
-        if (Offsite.ReadKeys() is { } keys) await timeline.AddKey(keys).ConfigureAwait(false);
-        return state.Summarize(TableLog.TimeOf(await Offsite.ReadClock().ConfigureAwait(false)));
+        var state = await RequireState();
+        var timeline = await Offsite.OpenOwn(state, default);
+        if (Offsite.ReadKeys() is { } keys) await timeline.AddKey(keys);
+        return state.Summarize(TableLog.TimeOf(await Offsite.ReadClock()));
     }
 
     private async Task<OffsiteSummary> Start()
     {
         var location = $"{Offsite.Settings.Location}";
-        await Prepare().ConfigureAwait(false);
-        var found = await Store.Read(OffsiteState.Key).ConfigureAwait(false);
-        var last = found is null ? null : SweepJson.Decode<OffsiteState>(found);
+        await Prepare();
+        var found = await Store.Read(OffsiteState.Key);
+        var last = found is null ? null : StoredJson.Decode<OffsiteState>(found);
         try
         {
             if (last is { IsStopped: false } running)
             {
-                var status = await Check().ConfigureAwait(false);
-                await running.Change(Store, old => old with { Retention = Offsite.Settings.Retention })
-                    .ConfigureAwait(false);
+                var status = await Check();
+                await running.Change(Store, old => old with { Retention = Offsite.Settings.Retention });
                 return status;
             }
         }
@@ -86,9 +84,9 @@ internal sealed class OffsiteOperations(ApiCall call)
                 + "To give up that timeline, run 'dynamo offsite stop' first.");
         }
 
-        var clock = await Offsite.ReadClock().ConfigureAwait(false);
+        var clock = await Offsite.ReadClock();
         var now = TableLog.TimeOf(clock);
-        var id = await Timeline.Create(Offsite.Storage, Offsite.ReadKeys(), default).ConfigureAwait(false);
+        var id = await Timeline.Create(Offsite.Storage, Offsite.ReadKeys(), default);
         var state = new OffsiteState(id, location, clock.Generation, now)
         {
             Retention = Offsite.Settings.Retention,
@@ -98,35 +96,34 @@ internal sealed class OffsiteOperations(ApiCall call)
         // The jobs of an ended timeline keep storing their errors, so only another timeline is a conflict.
         do
         {
-            if (await Store.CompareAndSet(OffsiteState.Key, found?.Context ?? default, SweepJson.Encode(state))
-                .ConfigureAwait(false) is not null)
-                return state.Summarize(now);
-            found = await Store.Read(OffsiteState.Key).ConfigureAwait(false);
+            var saved = await Store.CompareAndSet(
+                OffsiteState.Key, found?.Context ?? default, StoredJson.Encode(state));
+            if (saved is not null) return state.Summarize(now);
+            found = await Store.Read(OffsiteState.Key);
         }
-        while (found is not null && SweepJson.Decode<OffsiteState>(found).Timeline == last?.Timeline);
+        while (found is not null && StoredJson.Decode<OffsiteState>(found).Timeline == last?.Timeline);
 
-        await new Timeline(Offsite.Storage, id, key: null, default).DeleteAll().ConfigureAwait(false);
+        await new Timeline(Offsite.Storage, id, key: null, default).DeleteAll();
         throw new TaskSupersededException();
     }
 
     // Returns the id of the timeline that was running, or null.
-    private async Task<string?> Stop() => await Offsite.ReadState().ConfigureAwait(false) is { } state
-        ? (await state.Change(Store, static old => old with { IsStopped = true }).ConfigureAwait(false)).Timeline
+    private async Task<string?> Stop() => await Offsite.ReadState() is { } state
+        ? (await state.Change(Store, static old => old with { IsStopped = true })).Timeline
         : null;
 
     // The request is the result of the check with which the backup began.
     private async Task<bool> RecordImage()
     {
-        var (begun, state) = (ReadRequest<OffsiteSummary>(), await RequireState().ConfigureAwait(false));
+        var (begun, state) = (ReadRequest<OffsiteSummary>(), await RequireState());
         if (begun.Timeline != state.Timeline) throw new OffsiteException("A new timeline began during the backup.");
-        await state.Change(Store, old => old with { ImageAt = begun.Now })
-            .ConfigureAwait(false);
+        await state.Change(Store, old => old with { ImageAt = begun.Now });
         return true;
     }
 
     private async Task<OffsiteRestoreState?> DescribeRestore() =>
-        await Store.Read(OffsiteRestoreState.Key).ConfigureAwait(false) is { } found
-            ? SweepJson.Decode<OffsiteRestoreState>(found)
+        await Store.Read(OffsiteRestoreState.Key) is { } found
+            ? StoredJson.Decode<OffsiteRestoreState>(found)
             : null;
 
     private async Task<OffsiteRestoreState> Restore()
@@ -141,18 +138,17 @@ internal sealed class OffsiteOperations(ApiCall call)
         if (ObjectLocation.Parse(request.From) != Offsite.Settings.Location)
             throw new OffsiteException(
                 $"Nodes restore only from dynamo.offsite.location, {Offsite.Settings.Location}.");
-        await Prepare().ConfigureAwait(false);
-        var found = await Store.Read(OffsiteRestoreState.Key).ConfigureAwait(false);
-        if (found is not null && SweepJson.Decode<OffsiteRestoreState>(found) is var last
+        await Prepare();
+        var found = await Store.Read(OffsiteRestoreState.Key);
+        if (found is not null && StoredJson.Decode<OffsiteRestoreState>(found) is var last
             && (!last.HasEnded() || last.Request.Id == request.Id))
         {
             return last.Request with { Id = request.Id } == request ? last : throw new OffsiteException(
                 "Another restore is running. Wait for it, or cancel it by deleting one of its tables.");
         }
 
-        var state = await Plan(request).ConfigureAwait(false);
-        _ = await Store.CompareAndSet(OffsiteRestoreState.Key, found?.Context ?? default, SweepJson.Encode(state))
-            .ConfigureAwait(false)
+        var state = await Plan(request);
+        _ = await Store.CompareAndSet(OffsiteRestoreState.Key, found?.Context ?? default, StoredJson.Encode(state))
             ?? throw new TaskSupersededException();
         call.Service.Jobs.Wake();
         return state;
@@ -160,23 +156,21 @@ internal sealed class OffsiteOperations(ApiCall call)
 
     private async Task<OffsiteRestoreState> Plan(OffsiteRestoreRequest request)
     {
-        var id = await Timeline.Choose(Offsite.Storage, request.Timeline, default).ConfigureAwait(false);
-        var timeline = await Offsite.Open(id, default).ConfigureAwait(false);
-        var commits = await timeline.ListCommits().ConfigureAwait(false);
+        var id = await Timeline.Choose(Offsite.Storage, request.Timeline, default);
+        var timeline = await Offsite.Open(id, default);
+        var commits = await timeline.ListCommits();
         var points = OffsitePoint.Among(commits);
         var commit = points.FindLast(point => !(point.Time > request.Time)) ?? throw new OffsiteException(points is []
             ? $"The timeline {id} has no restore point."
             : $"The oldest restore point is {OffsiteCommit.Show(points[0].Time)}.");
-        if (request.Time != commit.Time && await timeline.FindLostCommit(commit.Round + 1)
-            .ConfigureAwait(false) is { } lost)
+        if (request.Time != commit.Time && await timeline.FindLostCommit(commit.Round + 1) is { } lost)
             throw new OffsiteException(
                 $"{lost} To restore the one before, use --time {OffsiteCommit.Show(commit.Time)}.");
-        var state = new OffsiteRestoreState(request, id, commit, (await Offsite.ReadClock()
-            .ConfigureAwait(false)).Generation);
+        var state = new OffsiteRestoreState(request, id, commit, (await Offsite.ReadClock()).Generation);
         OffsiteRound round;
         try
         {
-            round = (await OffsitePoint.Read(timeline, commit).ConfigureAwait(false)).Round;
+            round = (await OffsitePoint.Read(timeline, commit)).Round;
         }
         catch (DamagedObjectException)
         {
@@ -196,7 +190,7 @@ internal sealed class OffsiteOperations(ApiCall call)
 
         if (targets.Count == 0)
             throw new OffsiteException($"{subject} has no table {request.Table ?? "to restore"}. Try another --time.");
-        var taken = (await call.Catalog.List().ConfigureAwait(false)).Where(static table => !table.IsDeleting)
+        var taken = (await call.Catalog.List()).Where(static table => !table.IsDeleting)
             .Select(static table => table.Name).Intersect(targets.Values.Select(static table => table.Name));
         return taken.FirstOrDefault() is { } existing
             ? throw new OffsiteException(
@@ -209,10 +203,10 @@ internal sealed class OffsiteOperations(ApiCall call)
         const string Requirement = "Off-site backups cannot be used until every member runs version 0.8.0 or later";
         if (call.Node.View()?.Rings?.RequireLevel(OffsiteBackups.Level, Requirement) is { } error)
             throw ApiException.Unavailable(error.Message);
-        await TableOperations.CreateType(call).ConfigureAwait(false);
+        await TableOperations.CreateType(call);
     }
 
-    private async Task<OffsiteState> RequireState() => await Offsite.ReadState().ConfigureAwait(false)
+    private async Task<OffsiteState> RequireState() => await Offsite.ReadState()
         ?? throw new OffsiteException("Off-site backups are not running. Start them with 'dynamo offsite start'.");
 
     private T ReadRequest<T>() => Region.Parse<T>(call.Request.Element("Request") ?? default);

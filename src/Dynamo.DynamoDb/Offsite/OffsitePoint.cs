@@ -12,9 +12,9 @@ internal sealed record OffsitePoint(OffsiteRound Round, OffsiteManifest Next)
 
     public static async Task<OffsitePoint> Read(Timeline timeline, OffsiteCommit commit)
     {
-        await timeline.CheckCommit(commit).ConfigureAwait(false);
-        var next = await timeline.GetJson<OffsiteManifest>(commit.Manifest()).ConfigureAwait(false);
-        return new OffsitePoint(await OffsiteRound.Read(timeline, next.Previous!).ConfigureAwait(false), next);
+        await timeline.CheckCommit(commit);
+        var next = await timeline.GetJson<OffsiteManifest>(commit.Manifest());
+        return new OffsitePoint(await OffsiteRound.Read(timeline, next.Previous!), next);
     }
 
     /// <summary>
@@ -36,7 +36,7 @@ internal sealed record OffsitePoint(OffsiteRound Round, OffsiteManifest Next)
             }
 
             if (manifest.Round <= first || manifest.Previous is null) break;
-            manifest = await timeline.GetJson<OffsiteManifest>(manifest.Previous).ConfigureAwait(false);
+            manifest = await timeline.GetJson<OffsiteManifest>(manifest.Previous);
         }
 
         return missing.FirstOrDefault(static table => table.Value != 0).Key is { } broken
@@ -51,7 +51,7 @@ internal sealed record OffsitePoint(OffsiteRound Round, OffsiteManifest Next)
         var cut = new RestoreCut([1]);
         foreach (var (page, manifest) in new[] { Round.Manifest, Next }.Index())
             foreach (var pack in manifest.Packs)
-                foreach (var row in (await RowPack.Read(timeline, pack.Name).ConfigureAwait(false)).Rows)
+                foreach (var row in (await RowPack.Read(timeline, pack.Name)).Rows)
                     cut.Observe(0, page, EntryOf(row));
         cut.Close();
         return row => cut.IsUndone(0, 0, EntryOf(row));

@@ -1,11 +1,11 @@
 namespace Dynamo.DynamoDb;
 
 /// <summary>One attempt to continue a restore. All tables are loaded together, because they share objects.</summary>
-internal sealed class OffsiteRestore(DynamoDbService service, SweepStore store, Found stored, CancellationToken cancel)
+internal sealed class OffsiteRestore(DynamoDbService service, TableStore store, Found stored, CancellationToken cancel)
 {
     private const int MaxBufferedBytes = 32 << 20;
 
-    private OffsiteRestoreState _state = SweepJson.Decode<OffsiteRestoreState>(stored);
+    private OffsiteRestoreState _state = StoredJson.Decode<OffsiteRestoreState>(stored);
     private ReadOnlyMemory<byte> _version = stored.Context;
     private SortedDictionary<string, TableDefinition> _targets = [];
 
@@ -13,10 +13,10 @@ internal sealed class OffsiteRestore(DynamoDbService service, SweepStore store, 
 
     private Catalog Catalog => service.Catalog;
 
-    public static async Task Run(DynamoDbService service, SweepStore store, CancellationToken cancel)
+    public static async Task Run(DynamoDbService service, TableStore store, CancellationToken cancel)
     {
-        if (await store.Read(OffsiteRestoreState.Key).ConfigureAwait(false) is { } found)
-            await new OffsiteRestore(service, store, found, cancel).Continue().ConfigureAwait(false);
+        if (await store.Read(OffsiteRestoreState.Key) is { } found)
+            await new OffsiteRestore(service, store, found, cancel).Continue();
     }
 
     private async Task Continue()
@@ -24,47 +24,45 @@ internal sealed class OffsiteRestore(DynamoDbService service, SweepStore store, 
         if (_state.HasEnded()) return;
         try
         {
-            if (_state.Stage != OffsiteRestoreStage.Discarding) await Fill().ConfigureAwait(false);
+            if (_state.Stage != OffsiteRestoreStage.Discarding) await Fill();
         }
         catch (OffsiteException error)
         {
-            await Save(_state with { Stage = OffsiteRestoreStage.Discarding, Error = error.Message })
-                .ConfigureAwait(false);
-            if (error is DamagedObjectException) await AddAdvice().ConfigureAwait(false);
+            await Save(_state with { Stage = OffsiteRestoreStage.Discarding, Error = error.Message });
+            if (error is DamagedObjectException) await AddAdvice();
         }
         catch (Exception error) when (error is IOException or ApiException)
         {
-            await Save(_state with { Error = error.Message }).ConfigureAwait(false);
+            await Save(_state with { Error = error.Message });
             throw;
         }
 
-        if (_state.Stage == OffsiteRestoreStage.Discarding) await Discard().ConfigureAwait(false);
+        if (_state.Stage == OffsiteRestoreStage.Discarding) await Discard();
     }
 
     private async Task Fill()
     {
         // A restore can be canceled even while the storage is unreachable.
-        if (_state.Stage == OffsiteRestoreStage.Loading && (await Catalog.List().ConfigureAwait(false))
+        if (_state.Stage == OffsiteRestoreStage.Loading && (await Catalog.List())
             .Count(table => !table.IsDeleting && table.Filling?.Id == _state.Request.Id) < _state.Tables)
             throw new OffsiteException("One of its tables was deleted, or another has taken its name.");
-        var timeline = await Open().ConfigureAwait(false);
-        var point = await OffsitePoint.Read(timeline, _state.Commit).ConfigureAwait(false);
+        var timeline = await Open();
+        var point = await OffsitePoint.Read(timeline, _state.Commit);
         _targets = _state.TargetsIn(point.Round);
 
         // The new version stops the writes of every earlier attempt.
-        await Save(_state with { Error = null }).ConfigureAwait(false);
+        await Save(_state with { Error = null });
         if (_state.Stage == OffsiteRestoreStage.Creating)
         {
             foreach (var target in _targets.Values)
-                await Catalog.TryCreate(target with { CreatedAt = service.Time.GetUtcNow() }).ConfigureAwait(false);
-            await Save(_state with { Stage = OffsiteRestoreStage.Loading }).ConfigureAwait(false);
+                await Catalog.TryCreate(target with { CreatedAt = service.Time.GetUtcNow() });
+            await Save(_state with { Stage = OffsiteRestoreStage.Loading });
         }
 
-        await CheckTargets().ConfigureAwait(false);
-        if (_state.Stage == OffsiteRestoreStage.Loading) await Load(timeline, point).ConfigureAwait(false);
-        foreach (var (id, target) in _targets) await Activate(target, point.Round.Tables[id].Decode())
-            .ConfigureAwait(false);
-        await Save(_state with { Stage = OffsiteRestoreStage.Done }).ConfigureAwait(false);
+        await CheckTargets();
+        if (_state.Stage == OffsiteRestoreStage.Loading) await Load(timeline, point);
+        foreach (var (id, target) in _targets) await Activate(target, point.Round.Tables[id].Decode());
+        await Save(_state with { Stage = OffsiteRestoreStage.Done });
         service.Jobs.Wake();
     }
 
@@ -73,7 +71,7 @@ internal sealed class OffsiteRestore(DynamoDbService service, SweepStore store, 
     {
         try
         {
-            return await Offsite.Open(_state.Timeline, cancel).ConfigureAwait(false);
+            return await Offsite.Open(_state.Timeline, cancel);
         }
         catch (OffsiteException error) when (_state.Stage != OffsiteRestoreStage.Creating)
         {
@@ -84,18 +82,18 @@ internal sealed class OffsiteRestore(DynamoDbService service, SweepStore store, 
     private async Task Load(Timeline timeline, OffsitePoint point)
     {
         var tables = point.Round.Tables;
-        var isSkipped = await point.FindSkipped(timeline).ConfigureAwait(false);
-        var changes = await point.ListChanges(timeline, _targets.Keys).ConfigureAwait(false);
+        var isSkipped = await point.FindSkipped(timeline);
+        var changes = await point.ListChanges(timeline, _targets.Keys);
         var heads = _targets.Keys.Select(id => tables[id].Base!.Head).OfType<string>();
         List<(long Round, string Name)> steps = [.. heads.Select(static head => (long.MaxValue, head)), .. changes];
         var writers = _targets.ToDictionary(
             static target => target.Key,
-            target => new ItemBatches(store, target.Value, r => Offsite.Persist(r, cancel)));
+            target => new ItemBatches(store, target.Value, r => Offsite.Retry(r, cancel)));
         var (step, next, count, bytes) = (_state.Step, _state.NextObject, 0, 0L);
         while (step < steps.Count)
         {
             var (round, name) = (steps[step].Round, next ?? steps[step].Name);
-            (var rows, next) = await Offsite.Persist(() => RowPack.Read(timeline, name), cancel).ConfigureAwait(false);
+            (var rows, next) = await Offsite.Retry(() => RowPack.Read(timeline, name), cancel);
             if (next is null) step++;
             foreach (var row in rows)
             {
@@ -109,32 +107,30 @@ internal sealed class OffsiteRestore(DynamoDbService service, SweepStore store, 
             }
 
             if (step < steps.Count && bytes < MaxBufferedBytes && count < 4 * store.Limits.SmallTableItems) continue;
-            await Flush(writers.Values).ConfigureAwait(false);
-            await Save(_state with { Step = step, NextObject = next, Rows = _state.Rows + count })
-                .ConfigureAwait(false);
+            await Flush(writers.Values);
+            await Save(_state with { Step = step, NextObject = next, Rows = _state.Rows + count });
             (count, bytes) = (0, 0);
         }
 
-        await Save(_state with { Stage = OffsiteRestoreStage.Activating }).ConfigureAwait(false);
+        await Save(_state with { Stage = OffsiteRestoreStage.Activating });
     }
 
     private async Task Flush(IEnumerable<ItemBatches> writers)
     {
-        var pace = new SweepPace(store, SweepPace.Prompt);
+        var pace = new JobPace(store, JobPace.Prompt);
         var guard = new WriteGuard(OffsiteRestoreState.Key, _version);
-        foreach (var writer in writers) await writer.Flush(() => guard, () => pace.EndPage(cancel), cancel)
-            .ConfigureAwait(false);
-        await CheckTargets().ConfigureAwait(false);
+        foreach (var writer in writers) await writer.Flush(() => guard, () => pace.EndPage(cancel), cancel);
+        await CheckTargets();
     }
 
     private async Task CheckTargets()
     {
-        var ids = (await Catalog.List().ConfigureAwait(false)).Where(static table => !table.IsDeleting)
+        var ids = (await Catalog.List()).Where(static table => !table.IsDeleting)
             .Select(static table => table.Id).ToHashSet();
         if (_state.Stage == OffsiteRestoreStage.Loading
             && _targets.Values.FirstOrDefault(target => !ids.Contains(target.Id)) is { } lost)
             throw new OffsiteException($"The table {lost.Name} was deleted, or another has taken its name.");
-        if ((await Offsite.ReadClock().ConfigureAwait(false)).Generation != _state.Generation)
+        if ((await Offsite.ReadClock()).Generation != _state.Generation)
             throw new OffsiteException("The cluster has accepted a loss during the restore.");
     }
 
@@ -143,34 +139,31 @@ internal sealed class OffsiteRestore(DynamoDbService service, SweepStore store, 
     {
         var (viewType, days) = (source.History!.EnabledStream()?.ViewType, source.History.RecoveryDays);
         var begun = viewType is null && days == 0 ? null
-            : await service.Histories.Begin(target with { CreatedAt = service.Time.GetUtcNow() }, viewType)
-                .ConfigureAwait(false);
+            : await service.Histories.Begin(target with { CreatedAt = service.Time.GetUtcNow() }, viewType);
         await Catalog.TryChange(target, old => old.Filling is null || old.IsDeleting ? old : old with
         {
             Filling = null,
             IsDeletionProtected = source.IsDeletionProtected,
             History = begun is null ? null : begun.History! with { RecoveryDays = days },
-        }).ConfigureAwait(false);
+        });
     }
 
     private async Task AddAdvice()
     {
         // Verifying a whole timeline can take hours, so the search goes back in growing steps.
-        var timeline = await Open().ConfigureAwait(false);
-        var earlier = (await timeline.ListCommits()
-            .ConfigureAwait(false)).FindAll(old => old.Round < _state.Commit.Round);
+        var timeline = await Open();
+        var earlier = (await timeline.ListCommits()).FindAll(old => old.Round < _state.Commit.Round);
         var verifier = new OffsiteVerifier(timeline);
         for (var (end, size) = (earlier.Count, 16); end > 0 && verifier.Intact is []; end -= size, size *= 16)
-            verifier = await OffsiteVerifier.Run(timeline, earlier[Math.Max(0, end - size)..end]).ConfigureAwait(false);
-        await Save(_state with { Error = $"{_state.Error} {verifier.Advice}" }).ConfigureAwait(false);
+            verifier = await OffsiteVerifier.Run(timeline, earlier[Math.Max(0, end - size)..end]);
+        await Save(_state with { Error = $"{_state.Error} {verifier.Advice}" });
     }
 
     private async Task Discard()
     {
-        foreach (var table in (await Catalog.List().ConfigureAwait(false)).Where(IsUnfinished))
-            await Catalog.TryChange(table, old => IsUnfinished(old) ? old with { IsDeleting = true } : old)
-                .ConfigureAwait(false);
-        await Save(_state with { Stage = OffsiteRestoreStage.Failed }).ConfigureAwait(false);
+        foreach (var table in (await Catalog.List()).Where(IsUnfinished))
+            await Catalog.TryChange(table, old => IsUnfinished(old) ? old with { IsDeleting = true } : old);
+        await Save(_state with { Stage = OffsiteRestoreStage.Failed });
         service.Jobs.Wake();
 
         bool IsUnfinished(TableDefinition table) => table.Filling?.Id == _state.Request.Id;
@@ -178,8 +171,7 @@ internal sealed class OffsiteRestore(DynamoDbService service, SweepStore store, 
 
     private async Task Save(OffsiteRestoreState next)
     {
-        var saved = await store.CompareAndSet(OffsiteRestoreState.Key, _version, SweepJson.Encode(next))
-            .ConfigureAwait(false);
+        var saved = await store.CompareAndSet(OffsiteRestoreState.Key, _version, StoredJson.Encode(next));
         _version = saved?.Context ?? throw new TaskSupersededException();
         _state = next;
     }

@@ -31,7 +31,7 @@ internal sealed record OffsiteRestoreRequest(string Id, string From)
 internal sealed record OffsiteRestoreState(
     OffsiteRestoreRequest Request, string Timeline, OffsiteCommit Commit, long Generation)
 {
-    public static readonly Key Key = SweepStore.KeyOf("offsite", "restore");
+    public static readonly Key Key = TableStore.KeyOf("offsite", "restore");
 
     public OffsiteRestoreStage Stage { get; init; }
 

@@ -9,7 +9,7 @@ namespace Dynamo.DynamoDb;
 /// <param name="StartedAt">The time of its start.</param>
 internal sealed record OffsiteState(string Timeline, string Location, long Generation, DateTimeOffset StartedAt)
 {
-    public static readonly Key Key = SweepStore.KeyOf("offsite", "state");
+    public static readonly Key Key = TableStore.KeyOf("offsite", "state");
 
     /// <summary>The retention at the last start command, or null for off. No node's setting can shorten it.</summary>
     public TimeSpan? Retention { get; init; }
@@ -53,17 +53,17 @@ internal sealed record OffsiteState(string Timeline, string Location, long Gener
     /// <summary>The error of the last round, or null.</summary>
     public string? Error { get; init; }
 
-    public static async Task<OffsiteState?> Read(SweepStore store) =>
+    public static async Task<OffsiteState?> Read(TableStore store) =>
         store.Node.BucketTypes.GetValueOrDefault(TableType.Name) is { IsActive: true }
-        && await store.Read(Key).ConfigureAwait(false) is { } found
-            ? SweepJson.Decode<OffsiteState>(found)
+        && await store.Read(Key) is { } found
+            ? StoredJson.Decode<OffsiteState>(found)
             : null;
 
     /// <summary>Returns the status, or null if no timeline is running and the node has no location.</summary>
     public static async Task<OffsiteSummary?> Summarize(
-        SweepStore store, string? location, IEnumerable<TableDefinition> tables)
+        TableStore store, string? location, IEnumerable<TableDefinition> tables)
     {
-        if (await Read(store).ConfigureAwait(false) is not { IsStopped: false } state)
+        if (await Read(store) is not { IsStopped: false } state)
             return location is null ? null : new OffsiteSummary(location, store.Time.GetUtcNow());
         var unmarked = tables.Where(table => !table.IsDeleting && table.History?.Offsite?.Timeline != state.Timeline)
             .Select(static table => table.Name);
@@ -72,13 +72,13 @@ internal sealed record OffsiteState(string Timeline, string Location, long Gener
 
     /// <summary>Changes the stored state atomically, and returns the result.</summary>
     /// <exception cref="TaskSupersededException">This timeline has been stopped.</exception>
-    public async Task<OffsiteState> Change(SweepStore store, Func<OffsiteState, OffsiteState> change)
+    public async Task<OffsiteState> Change(TableStore store, Func<OffsiteState, OffsiteState> change)
     {
-        while (await store.Read(Key).ConfigureAwait(false) is { } found
-            && SweepJson.Decode<OffsiteState>(found) is { IsStopped: false } current && current.Timeline == Timeline)
+        while (await store.Read(Key) is { } found
+            && StoredJson.Decode<OffsiteState>(found) is { IsStopped: false } current && current.Timeline == Timeline)
         {
             var next = change(current);
-            if (await store.CompareAndSet(Key, found.Context, SweepJson.Encode(next)).ConfigureAwait(false) is not null)
+            if (await store.CompareAndSet(Key, found.Context, StoredJson.Encode(next)) is not null)
                 return next;
         }
 

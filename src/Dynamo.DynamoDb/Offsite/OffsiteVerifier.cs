@@ -20,22 +20,21 @@ internal sealed class OffsiteVerifier(Timeline timeline)
     public static async Task<OffsiteVerifier> Run(Timeline timeline, List<OffsiteCommit>? only = null)
     {
         var verifier = new OffsiteVerifier(timeline);
-        var commits = only ?? await timeline.ListCommits().ConfigureAwait(false);
-        var expected = only?.FirstOrDefault()?.Round ?? await timeline.ReadFirstRound().ConfigureAwait(false);
+        var commits = only ?? await timeline.ListCommits();
+        var expected = only?.FirstOrDefault()?.Round ?? await timeline.ReadFirstRound();
         foreach (var commit in commits)
         {
             if (commit.Round > expected)
                 verifier.Damage.Add(timeline.Damaged(OffsiteCommit.PrefixOf(expected) + "-*", null).Message);
-            if (commit.Kind == PointKind.None) await verifier.Try(() => timeline.CheckCommit(commit))
-                .ConfigureAwait(false);
+            if (commit.Kind == PointKind.None) await verifier.Try(() => timeline.CheckCommit(commit));
             expected = commit.Round + 1;
         }
 
-        if (only is null && await timeline.FindLostCommit(expected).ConfigureAwait(false) is { } lost)
+        if (only is null && await timeline.FindLostCommit(expected) is { } lost)
             verifier.Damage.Add(lost);
         var points = OffsitePoint.Among(commits);
         foreach (var commit in points)
-            await verifier.Try(() => verifier.Check(commit, isNewest: commit == points[^1])).ConfigureAwait(false);
+            await verifier.Try(() => verifier.Check(commit, isNewest: commit == points[^1]));
         return verifier;
     }
 
@@ -44,7 +43,7 @@ internal sealed class OffsiteVerifier(Timeline timeline)
     {
         try
         {
-            await check().ConfigureAwait(false);
+            await check();
             return true;
         }
         catch (OffsiteException damage)
@@ -56,7 +55,7 @@ internal sealed class OffsiteVerifier(Timeline timeline)
 
     private async Task Check(OffsiteCommit commit, bool isNewest)
     {
-        var point = await OffsitePoint.Read(timeline, commit).ConfigureAwait(false);
+        var point = await OffsitePoint.Read(timeline, commit);
         var (floor, name) = (point.Round.Floor, (string?)commit.Manifest());
         for (var round = commit.Round; round >= floor && round > _checkedRound && name is not null; round--)
         {
@@ -64,10 +63,10 @@ internal sealed class OffsiteVerifier(Timeline timeline)
             name = null;
             var isSound = await Try(async () =>
             {
-                var manifest = await timeline.GetJson<OffsiteManifest>(current).ConfigureAwait(false);
+                var manifest = await timeline.GetJson<OffsiteManifest>(current);
                 name = manifest.Previous;
-                foreach (var pack in manifest.Packs) await RowPack.Read(timeline, pack.Name).ConfigureAwait(false);
-            }).ConfigureAwait(false);
+                foreach (var pack in manifest.Packs) await RowPack.Read(timeline, pack.Name);
+            });
             if (!isSound) _damagedRound = Math.Max(_damagedRound, round);
         }
 
@@ -77,16 +76,16 @@ internal sealed class OffsiteVerifier(Timeline timeline)
         foreach (var head in tables.Values.Select(static table => table.Base!.Head).OfType<string>())
         {
             if (!_bases.TryGetValue(head, out var isSound))
-                _bases[head] = isSound = await Try(() => ReadBase(head)).ConfigureAwait(false);
+                _bases[head] = isSound = await Try(() => ReadBase(head));
             isIntact &= isSound;
         }
 
-        if (isIntact && isNewest) await point.ListChanges(timeline, tables.Keys).ConfigureAwait(false);
+        if (isIntact && isNewest) await point.ListChanges(timeline, tables.Keys);
         if (isIntact) Intact.Add(commit);
     }
 
     private async Task ReadBase(string? name)
     {
-        while (name is not null) name = (await RowPack.Read(timeline, name).ConfigureAwait(false)).Previous;
+        while (name is not null) name = (await RowPack.Read(timeline, name)).Previous;
     }
 }

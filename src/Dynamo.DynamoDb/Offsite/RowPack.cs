@@ -19,7 +19,7 @@ internal sealed class RowPack
     /// <summary>Downloads an object, and returns its rows and the name of the previous one, or null.</summary>
     public static async Task<(List<PackedRow> Rows, string? Previous)> Read(Timeline timeline, string name)
     {
-        var content = await timeline.Get(name).ConfigureAwait(false);
+        var content = await timeline.Get(name);
         var from = new WireReader(content);
         var previous = from.Text(content.Length);
         List<PackedRow> rows = [];
@@ -33,7 +33,7 @@ internal sealed class RowPack
         return from.Failed ? throw timeline.Damaged(name, content) : (rows, previous == "" ? null : previous);
     }
 
-    public bool IsFull(SweepLimits limits) => _to.Length >= Timeline.ObjectBytes || Count > 4 * limits.SmallTableItems;
+    public bool IsFull(JobLimits limits) => _to.Length >= Timeline.ObjectBytes || Count > 4 * limits.SmallTableItems;
 
     /// <summary>Adds an item of a scan, or the result of a change.</summary>
     public void Add(string table, ReadOnlySpan<byte> key, Value? value, CapturedChange? change = null)

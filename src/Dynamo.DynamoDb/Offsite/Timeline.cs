@@ -25,7 +25,7 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
 
     /// <summary>Returns the requested id, or that of the location's only timeline.</summary>
     public static async Task<string> Choose(IObjectStore store, string? requested, CancellationToken cancel) =>
-        (requested is null ? await ListIds(store, cancel).ConfigureAwait(false) : [requested]) switch
+        (requested is null ? await ListIds(store, cancel) : [requested]) switch
         {
             [var only] => IsId(only) ? only : throw new OffsiteException("A timeline's id has 16 hexadecimal digits."),
             [] => throw new OffsiteException($"There are no backups: {store.Location}/{Markers} is empty."),
@@ -38,19 +38,19 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
     {
         var marker = TableCodec.Serialize(new Marker(Format, TableRuntime.NewId(), keys is not null));
         var id = HashOf(marker)[..16];
-        if (keys is not null) await TimelineKey.Generate().Store(store, id, keys, cancel).ConfigureAwait(false);
-        await store.Put(Markers + id, marker, cancel).ConfigureAwait(false);
+        if (keys is not null) await TimelineKey.Generate().Store(store, id, keys, cancel);
+        await store.Put(Markers + id, marker, cancel);
         return id;
     }
 
     public static async Task<Timeline> Open(IObjectStore store, string id, KeyFile? keys, CancellationToken cancel)
     {
-        var bytes = await store.Get(Markers + id, cancel).ConfigureAwait(false);
+        var bytes = await store.Get(Markers + id, cancel);
         if (bytes is null || HashOf(bytes)[..16] != id) throw new DamagedObjectException(store, Markers + id, bytes);
         var marker = TableCodec.Deserialize<Marker>(Encoding.UTF8.GetString(bytes));
         if (marker.Format != Format)
             throw new OffsiteException($"The timeline {id} has format {marker.Format}, which needs a later version.");
-        var key = marker.Encrypted ? await TimelineKey.Read(store, id, keys, cancel).ConfigureAwait(false) : null;
+        var key = marker.Encrypted ? await TimelineKey.Read(store, id, keys, cancel) : null;
         return new Timeline(store, id, key, cancel);
     }
 
@@ -67,7 +67,7 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
         using (var zip = new BrotliStream(packed, CompressionLevel.Fastest)) zip.Write(content.Span);
         var bytes = key?.Seal(packed.ToArray()) ?? packed.ToArray();
         var name = prefix + HashOf(bytes);
-        await Retry(() => store.Put($"{id}/{name}", bytes, cancel)).ConfigureAwait(false);
+        await Retry(() => store.Put($"{id}/{name}", bytes, cancel));
         return name;
     }
 
@@ -75,11 +75,10 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
     public async Task<byte[]> Get(string name)
     {
         byte[]? bytes = null;
-        await Retry(async () => bytes = await store.Get($"{id}/{name}", cancel).ConfigureAwait(false))
-            .ConfigureAwait(false);
+        await Retry(async () => bytes = await store.Get($"{id}/{name}", cancel));
 
         // An unmounted volume looks empty, which is no reason to give up a restore or a base.
-        if (bytes is null && await store.Get(Markers + id, cancel).ConfigureAwait(false) is null)
+        if (bytes is null && await store.Get(Markers + id, cancel) is null)
             throw new ObjectStoreException(ObjectFault.Unavailable, $"{store.Location} has lost the timeline {id}.");
         if (bytes is null || !name.EndsWith(HashOf(bytes), StringComparison.Ordinal)
             || (key is null ? bytes : key.Open(bytes)) is not { } packed) throw Damaged(name, bytes);
@@ -90,7 +89,7 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
 
     /// <inheritdoc cref="Get"/>
     public async Task<T> GetJson<T>(string name) =>
-        TableCodec.Deserialize<T>(Encoding.UTF8.GetString(await Get(name).ConfigureAwait(false)));
+        TableCodec.Deserialize<T>(Encoding.UTF8.GetString(await Get(name)));
 
     public IAsyncEnumerable<string> List(string prefix) =>
         store.List($"{id}/{prefix}", cancel).Select(found => found.Key[(id.Length + 1)..]);
@@ -100,44 +99,43 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
     /// <summary>Deletes the timeline. The marker goes last, so that an interrupted deletion remains listed.</summary>
     public async Task DeleteAll()
     {
-        await foreach (var name in List("").ConfigureAwait(false)) await Delete(name).ConfigureAwait(false);
-        await store.Delete(Markers + id, cancel).ConfigureAwait(false);
+        await foreach (var name in List("")) await Delete(name);
+        await store.Delete(Markers + id, cancel);
     }
 
     /// <summary>Returns the commits of one round, or all that are retained, oldest first.</summary>
     public async Task<List<OffsiteCommit>> ListCommits(long? round = null)
     {
         var commits = await List(OffsiteCommit.PrefixOf(round)).Select(OffsiteCommit.Parse).OfType<OffsiteCommit>()
-            .ToListAsync(cancel).ConfigureAwait(false);
-        var first = round ?? await ReadFirstRound().ConfigureAwait(false);
+            .ToListAsync(cancel);
+        var first = round ?? await ReadFirstRound();
         return commits.FindAll(commit => commit.Round >= first);
     }
 
     /// <summary>Returns the error if a round's commit was uploaded but is missing, or null.</summary>
     public async Task<string?> FindLostCommit(long round) =>
         await List(GroupOf(round, Receipt)).Concat(List(GroupOf(round + 1, "manifest"))).AnyAsync(cancel)
-            .ConfigureAwait(false)
-        && await ListCommits(round).ConfigureAwait(false) is []
+        && await ListCommits(round) is []
             ? Damaged(OffsiteCommit.PrefixOf(round) + "-*", null).Message
             : null;
 
     /// <summary>Returns the first round whose commit has not expired.</summary>
     public async Task<long> ReadFirstRound() => await List(Retained)
         .Select(static name => long.TryParse(name[Retained.Length..], CultureInfo.InvariantCulture, out var n) ? n : 1)
-        .Append(1).MaxAsync(cancellationToken: cancel).ConfigureAwait(false);
+        .Append(1).MaxAsync(cancellationToken: cancel);
 
     /// <summary>Deletes the commits before a round. One that a paused node uploads again is ignored.</summary>
     public async Task ExpireCommitsBefore(long round)
     {
-        await PutEmpty($"{Retained}{round:D10}").ConfigureAwait(false);
-        await foreach (var name in List(OffsiteCommit.PrefixOf(null)).Concat(List(Retained)).ConfigureAwait(false))
-            if (string.CompareOrdinal(name.Split('/')[1], $"{round:D10}") < 0) await Delete(name).ConfigureAwait(false);
+        await PutEmpty($"{Retained}{round:D10}");
+        await foreach (var name in List(OffsiteCommit.PrefixOf(null)).Concat(List(Retained)))
+            if (string.CompareOrdinal(name.Split('/')[1], $"{round:D10}") < 0) await Delete(name);
     }
 
     public async Task PutCommit(OffsiteCommit commit)
     {
-        await store.Put($"{id}/{commit.Name()}", Encoding.ASCII.GetBytes(commit.Name()), cancel).ConfigureAwait(false);
-        await PutEmpty(GroupOf(commit.Round, Receipt) + commit.Hash).ConfigureAwait(false);
+        await store.Put($"{id}/{commit.Name()}", Encoding.ASCII.GetBytes(commit.Name()), cancel);
+        await PutEmpty(GroupOf(commit.Round, Receipt) + commit.Hash);
     }
 
     /// <summary>Stores an object that only has a name.</summary>
@@ -146,7 +144,7 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
     /// <inheritdoc cref="Get"/>
     public async Task CheckCommit(OffsiteCommit commit)
     {
-        var bytes = await store.Get($"{id}/{commit.Name()}", cancel).ConfigureAwait(false);
+        var bytes = await store.Get($"{id}/{commit.Name()}", cancel);
         if (!Ascii.Equals(bytes, commit.Name())) throw Damaged(commit.Name(), bytes);
     }
 
@@ -158,11 +156,11 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
     {
         try
         {
-            await transfer().ConfigureAwait(false);
+            await transfer();
         }
         catch (ObjectStoreException error) when (error.Fault == ObjectFault.Unavailable && attempts > 1)
         {
-            await Retry(transfer, attempts - 1).ConfigureAwait(false);
+            await Retry(transfer, attempts - 1);
         }
     }
 

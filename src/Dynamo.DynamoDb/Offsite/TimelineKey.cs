@@ -26,7 +26,7 @@ internal sealed class TimelineKey(byte[] key)
         foreach (var wrapping in file.Keys)
         {
             var name = NameOf(timeline, wrapping);
-            if (await store.Get(name, cancel).ConfigureAwait(false) is not { } wrapped) continue;
+            if (await store.Get(name, cancel) is not { } wrapped) continue;
             if (wrapping.Open(wrapped) is { } unwrapped) return new TimelineKey(unwrapped);
             damage ??= new DamagedObjectException(store, name, wrapped);
         }
@@ -39,8 +39,8 @@ internal sealed class TimelineKey(byte[] key)
     public async Task Store(IObjectStore store, string timeline, KeyFile file, CancellationToken cancel)
     {
         var name = NameOf(timeline, file.Keys[0]);
-        if (file.Keys[0].Open(await store.Get(name, cancel).ConfigureAwait(false)) is null)
-            await store.Put(name, file.Keys[0].Seal(key), cancel).ConfigureAwait(false);
+        if (file.Keys[0].Open(await store.Get(name, cancel)) is null)
+            await store.Put(name, file.Keys[0].Seal(key), cancel);
     }
 
     public byte[] Seal(ReadOnlySpan<byte> plain)

@@ -14,7 +14,7 @@ internal static class TableSummaries
         telemetry.Tables.Source = withHistories => Read(catalog, withHistories);
     }
 
-    private static async Task<OffsiteSummary?> ReadOffsite(SweepStore store, IEnumerable<TableDefinition> tables)
+    private static async Task<OffsiteSummary?> ReadOffsite(TableStore store, IEnumerable<TableDefinition> tables)
     {
         var location = store.Node.TableApi()?.OffsiteLocation;
         try

@@ -8,13 +8,12 @@ internal static class Barriers
     /// <summary>Waits until some peers have the local replica's versions.</summary>
     public static async Task BarrierTo(this LocalReplica local, IEnumerable<Replica> peers, CancellationToken cancel)
     {
-        var ends = await local.Drain().ConfigureAwait(false);
+        var ends = await local.Drain();
         foreach (var peer in peers)
         {
             var cursor = await Await(
-                local, peer, ends, async () => (await local.Sync(peer).ConfigureAwait(false)).Cursor, cancel)
-                .ConfigureAwait(false);
-            await local.Verify(cursor).ConfigureAwait(false);
+                local, peer, ends, async () => (await local.Sync(peer)).Cursor, cancel);
+            await local.Verify(cursor);
         }
     }
 
@@ -23,8 +22,8 @@ internal static class Barriers
     {
         foreach (var peer in peers)
         {
-            var report = await local.Sync(peer, drains: true).ConfigureAwait(false);
-            await Await(local, peer, report.Ends, () => local.ReadCursor(peer.Id), cancel).ConfigureAwait(false);
+            var report = await local.Sync(peer, drains: true);
+            await Await(local, peer, report.Ends, () => local.ReadCursor(peer.Id), cancel);
         }
     }
 
@@ -34,10 +33,10 @@ internal static class Barriers
     {
         for (var pause = FirstPause; ;)
         {
-            if (await read().ConfigureAwait(false) is { } cursor && cursor.HasReached(ends)) return cursor;
-            if (!(await local.Get().ConfigureAwait(false)).Replicas!.Follows(peer.Id))
+            if (await read() is { } cursor && cursor.HasReached(ends)) return cursor;
+            if (!(await local.Get()).Replicas!.Follows(peer.Id))
                 throw ApiException.Unavailable($"The replica in {peer.Region} has been removed.");
-            await Task.Delay(pause, local.Service.Time, cancel).ConfigureAwait(false);
+            await Task.Delay(pause, local.Service.Time, cancel);
             if (pause < MaxPause) pause *= 1.5;
         }
     }

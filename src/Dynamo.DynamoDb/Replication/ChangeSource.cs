@@ -11,24 +11,22 @@ internal sealed class ChangeSource(LocalReplica local, PullRequest request)
 
     public async Task<ChangeBatch> Read()
     {
-        var table = await local.Get().ConfigureAwait(false);
+        var table = await local.Get();
         if (!table.Replicas!.IsStamped || !table.Replicas.Follows(request.Ids!.Caller))
             throw ApiException.Unavailable($"The replica of {table.Name} is not ready to be copied.");
-        if (request.Cursor is not { } cursor) return await StartCopy().ConfigureAwait(false);
+        if (request.Cursor is not { } cursor) return await StartCopy();
         if (cursor.Shards.Length != table.History!.Log.Shards)
             throw ApiException.Validation("The cursor belongs to another log.");
-        if (request.Wanted is not null) return await ReadWanted(table, cursor).ConfigureAwait(false);
+        if (request.Wanted is not null) return await ReadWanted(table, cursor);
 
         // The log is read last, because the generation in its responses must be newer than all data.
-        var copy = cursor.Copy is null ? null : await Copy(table, cursor.Copy).ConfigureAwait(false);
+        var copy = cursor.Copy is null ? null : await Copy(table, cursor.Copy);
 
         // The change that deletes or shrinks a rejected item can be far beyond the cursor, which the item holds up.
-        var current = await ReadCurrent(table, (request.Rejected ?? []).Take(PullRequest.MaxRejected))
-            .ConfigureAwait(false);
-        var slices = await Task.WhenAll(cursor.Shards.Select((at, shard) => ReadShard(table, shard, at)))
-            .ConfigureAwait(false);
+        var current = await ReadCurrent(table, (request.Rejected ?? []).Take(PullRequest.MaxRejected));
+        var slices = await Task.WhenAll(cursor.Shards.Select((at, shard) => ReadShard(table, shard, at)));
         if (cursor.Shards.Zip(slices).Any(static shard => shard.First.Page < shard.Second.Start))
-            return await StartCopy().ConfigureAwait(false);
+            return await StartCopy();
 
         foreach (var entry in slices.SelectMany(static slice => slice.Pages).SelectMany(static page => page.Entries))
             if (entry.Change.New is { } image) Add(entry.KeyIn(table.Bucket), image);
@@ -36,7 +34,7 @@ internal sealed class ChangeSource(LocalReplica local, PullRequest request)
         var next = new ReplicaCursor([.. cursor.Shards.Zip(slices, After)], copy);
         var hasMore = copy is not null || slices.Any(static slice => slice.Pages.Length > 4)
             || next.Shards.Zip(slices).Any(static shard => shard.First.Page + 1 < shard.Second.End);
-        return await Respond(next, hasMore).ConfigureAwait(false);
+        return await Respond(next, hasMore);
     }
 
     private static ShardPosition After(ShardPosition at, LogSlice slice) =>
@@ -45,7 +43,7 @@ internal sealed class ChangeSource(LocalReplica local, PullRequest request)
     // Only a version that is new and was written here is unlikely to have reached the caller another way.
     private async Task<ChangeBatch> Respond(ReplicaCursor next, bool hasMore)
     {
-        var set = (await local.Get().ConfigureAwait(false)).Replicas!;
+        var set = (await local.Get()).Replicas!;
         var byOffered = _images.Values.ToLookup(image => request.TakesOffers && !StoredItem.IsMarker(image.Value())
             && (image.Stamp().Replica != local.Id || request.Cursor!.Copy is not null));
         return new ChangeBatch([.. byOffered[false]], next, hasMore, Process)
@@ -61,7 +59,7 @@ internal sealed class ChangeSource(LocalReplica local, PullRequest request)
         var (served, bytes) = (0, 0L);
         foreach (var names in request.Wanted!.Value.Take(PullRequest.MaxWanted).Chunk(ParallelReads))
         {
-            foreach (var (key, value) in await ReadCurrent(table, names).ConfigureAwait(false))
+            foreach (var (key, value) in await ReadCurrent(table, names))
             {
                 Add(key, value);
                 bytes += value.Body.Length;
@@ -71,15 +69,15 @@ internal sealed class ChangeSource(LocalReplica local, PullRequest request)
             if (bytes >= LogPage.MaxBytes) break;
         }
 
-        await local.Read().ConfigureAwait(false);
-        if (request.Process != Process) await local.Verify(cursor).ConfigureAwait(false);
-        return await Respond(cursor, hasMore: false).ConfigureAwait(false) with { Served = served };
+        await local.Read();
+        if (request.Process != Process) await local.Verify(cursor);
+        return await Respond(cursor, hasMore: false) with { Served = served };
     }
 
     // The scan begins after these ends were read, so the log has every change that the scan misses.
     private async Task<ChangeBatch> StartCopy()
     {
-        var extent = await local.Log.ReadExtent().ConfigureAwait(false);
+        var extent = await local.Log.ReadExtent();
         var cursor = new ReplicaCursor(
             [.. extent.Ends.Select(static end => new ShardPosition(end.Page, 0))], new CopyPosition(0, default));
         return new ChangeBatch([], cursor, HasMore: true, Process);
@@ -88,7 +86,7 @@ internal sealed class ChangeSource(LocalReplica local, PullRequest request)
     private async Task<CopyPosition?> Copy(TableDefinition table, CopyPosition from)
     {
         var cursor = new ScanCursor(new PartitionId(from.Partition), from.After);
-        var page = await local.Store.Scan(table.Bucket, cursor, abortsUncaptured: true).ConfigureAwait(false);
+        var page = await local.Store.Scan(table.Bucket, cursor, abortsUncaptured: true);
         foreach (var (key, found) in page.Items) Add(key, found.Siblings[0].Value!);
         return page.Next is { } next ? new CopyPosition(next.Partition.Index, next.After) : null;
     }
@@ -96,7 +94,7 @@ internal sealed class ChangeSource(LocalReplica local, PullRequest request)
     private async Task<List<(Key, Value)>> ReadCurrent(TableDefinition table, IEnumerable<ReadOnlyMemory<byte>> names)
     {
         var keys = names.Select(name => ItemImage.KeyIn(table.Bucket, name.Span)).ToList();
-        var rows = await Task.WhenAll(keys.Select(key => local.Store.Read(key))).ConfigureAwait(false);
+        var rows = await Task.WhenAll(keys.Select(key => local.Store.Read(key)));
         return [.. keys.Zip(rows).Where(static row => row.Second is not null)
             .Select(static row => (row.First, row.Second!.Siblings[0].Value!))];
     }
@@ -104,12 +102,12 @@ internal sealed class ChangeSource(LocalReplica local, PullRequest request)
     private async Task<LogSlice> ReadShard(TableDefinition table, int shard, ShardPosition at)
     {
         if (request.Shards?.Contains(shard) == false) return new([], at.Page, at.Page, table.History!.Generation);
-        var slice = await local.Log.Read(shard, at.Page, long.MaxValue).ConfigureAwait(false);
-        if (slice.Generation != table.History!.Generation) await local.Read().ConfigureAwait(false);
-        if (at.Page > slice.End) await local.DetachAfterRollback().ConfigureAwait(false);
+        var slice = await local.Log.Read(shard, at.Page, long.MaxValue);
+        if (slice.Generation != table.History!.Generation) await local.Read();
+        if (at.Page > slice.End) await local.DetachAfterRollback();
 
         // A rollback stops every process, so a cursor that this one has just returned needs no check.
-        if (at.Digest != 0 && request.Process != Process) await local.Verify(shard, at).ConfigureAwait(false);
+        if (at.Digest != 0 && request.Process != Process) await local.Verify(shard, at);
         return slice;
     }
 

@@ -10,7 +10,7 @@ internal sealed class FirstCopy(LocalReplica local)
     {
         if (set.Local().State != ReplicaState.Copying) return false;
         foreach (var peer in set.Peers())
-            if (await local.ReadCursor(peer.Id).ConfigureAwait(false) is { Copy: null }) return false;
+            if (await local.ReadCursor(peer.Id) is { Copy: null }) return false;
         return true;
     }
 

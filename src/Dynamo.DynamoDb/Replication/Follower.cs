@@ -51,10 +51,10 @@ internal sealed class Follower
         (_process, IsAtEnd) = (0, false);
         try
         {
-            if (process == 0) await _cursor.Load().ConfigureAwait(false);
+            if (process == 0) await _cursor.Load();
             _cursor.Shards = isShared ? Sharing.Choose(_cursor.Value) : null;
-            var set = (await _local.Get().ConfigureAwait(false)).Replicas!;
-            var isFirstCopy = await _local.FirstCopy.IsUnfinished(set).ConfigureAwait(false);
+            var set = (await _local.Get()).Replicas!;
+            var isFirstCopy = await _local.FirstCopy.IsUnfinished(set);
             if (_cursor.Shards is [] || (isFirstCopy && !_local.FirstCopy.TryTake(set, _peer.Id))) return MaxPause / 2;
             var pull = new PullRequest(_peer.Region, _cursor.Value, process)
             {
@@ -62,7 +62,7 @@ internal sealed class Follower
                 Shards = _cursor.Shards,
                 TakesOffers = !isFirstCopy && set.MergesBySetting(),
             };
-            return await Pull(pull, cancel).ConfigureAwait(false);
+            return await Pull(pull, cancel);
         }
         catch
         {
@@ -74,16 +74,16 @@ internal sealed class Follower
     private async Task<TimeSpan> Pull(PullRequest pull, CancellationToken cancel)
     {
         _cost = default;
-        var batch = await Fetch(pull).ConfigureAwait(false);
+        var batch = await Fetch(pull);
 
         // A copy waits until the sharing has ended, because its source must first check all shards for a rollback.
         if (pull.Shards is not null && batch.Next.Copy is not null) return MaxPause;
-        if (!await Apply(batch, cancel).ConfigureAwait(false)) return MinPause;
-        if (batch.Offers is not null && !await FetchOffered(batch, cancel).ConfigureAwait(false)) return MinPause;
+        if (!await Apply(batch, cancel)) return MinPause;
+        if (batch.Offers is not null && !await FetchOffered(batch, cancel)) return MinPause;
         IsAtEnd = _cursor.IsAt(batch.Next);
         if (!IsAtEnd)
         {
-            if (!await _cursor.Advance(batch.Next).ConfigureAwait(false)) return MinPause;
+            if (!await _cursor.Advance(batch.Next)) return MinPause;
             _changedAt = Time.GetTimestamp();
 
             // A peer that makes offers can also read single shards.
@@ -98,7 +98,7 @@ internal sealed class Follower
     private async Task<ChangeBatch> Fetch(PullRequest pull)
     {
         var startedAt = Time.GetTimestamp();
-        var batch = await _local.Call<ChangeBatch>(_peer, pull).ConfigureAwait(false);
+        var batch = await _local.Call<ChangeBatch>(_peer, pull);
         _cost.Pulling += Time.GetElapsedTime(startedAt);
         return batch;
     }
@@ -106,7 +106,7 @@ internal sealed class Follower
     private async Task<bool> Apply(ChangeBatch batch, CancellationToken cancel)
     {
         var startedAt = Time.GetTimestamp();
-        var isApplied = await _writer.Apply(batch, cancel).ConfigureAwait(false);
+        var isApplied = await _writer.Apply(batch, cancel);
         _cost.Applying += Time.GetElapsedTime(startedAt);
         _cost.Items += batch.Images.Length;
         return isApplied;
@@ -115,16 +115,16 @@ internal sealed class Follower
     // Returns false if the batch is outdated.
     private async Task<bool> FetchOffered(ChangeBatch offering, CancellationToken cancel)
     {
-        var table = await _local.Get().ConfigureAwait(false);
-        var missing = await Missing(Offers.Decode(table.Bucket, offering.Offers), cancel).ConfigureAwait(false);
+        var table = await _local.Get();
+        var missing = await Missing(Offers.Decode(table.Bucket, offering.Offers), cancel);
 
         // A relayed write is probably on its way from its writer, so it is not fetched while such writes arrive.
         for (var waits = 0; waits < MaxRelayWaits && offering.Next.Copy is null && missing.Exists(IsRelayed); waits++)
         {
             if (_relayWaitFailedAt is { } failedAt && Time.GetElapsedTime(failedAt) < SkipRelayWaitsFor) break;
             var before = missing.Count;
-            await Task.Delay(MaxPause, Time, cancel).ConfigureAwait(false);
-            missing = await Missing(missing, cancel).ConfigureAwait(false);
+            await Task.Delay(MaxPause, Time, cancel);
+            missing = await Missing(missing, cancel);
             if (missing.Count == before) _relayWaitFailedAt = Time.GetTimestamp();
         }
 
@@ -134,8 +134,8 @@ internal sealed class Follower
             var names = missing.Select(static offer => new ReadOnlyMemory<byte>(offer.Key.Name.ToArray()))
                 .Take(PullRequest.MaxWanted).TakeWhile((name, i) => (bytes += name.Length) <= MaxWantedBytes || i == 0);
             var fetch = new PullRequest(_peer.Region, offering.Next, offering.Process) { Wanted = [.. names] };
-            var batch = await Fetch(fetch).ConfigureAwait(false);
-            if (batch.Served < 1 || !await Apply(batch, cancel).ConfigureAwait(false)) return false;
+            var batch = await Fetch(fetch);
+            if (batch.Served < 1 || !await Apply(batch, cancel)) return false;
             missing.RemoveRange(0, batch.Served);
         }
 
@@ -149,11 +149,11 @@ internal sealed class Follower
         List<(Key Key, Stamp Stamp)> offers, CancellationToken cancel)
     {
         ConcurrentQueue<(Key, Stamp)> missing = [];
-        await SweepStore.ForEach(offers, async offer =>
+        await TableStore.ForEach(offers, async offer =>
         {
-            var found = await _local.Store.Read(offer.Key).ConfigureAwait(false);
+            var found = await _local.Store.Read(offer.Key);
             if (found is null || offer.Stamp.Beats(ItemRow.Of(found).Stamp)) missing.Enqueue(offer);
-        }, cancel).ConfigureAwait(false);
+        }, cancel);
         return [.. missing];
     }
 }

@@ -24,7 +24,7 @@ internal sealed class ImageWriter(LocalReplica local, Replica peer, StoredCursor
     /// <summary>Returns false if another follower has advanced the cursor, or the peer has been removed.</summary>
     public async Task<bool> Apply(ChangeBatch batch, CancellationToken cancel)
     {
-        if (!batch.Images.IsEmpty) await MergeSettings(batch.SettingsVersion).ConfigureAwait(false);
+        if (!batch.Images.IsEmpty) await MergeSettings(batch.SettingsVersion);
 
         // Shards seldom divide evenly among the nodes, and a node with two must apply twice as much to keep up.
         var parallel = (cursor.Shards is { Length: > 1 } ? 2 : 1)
@@ -32,7 +32,7 @@ internal sealed class ImageWriter(LocalReplica local, Replica peer, StoredCursor
         foreach (var images in batch.Images.Chunk(ChunkSize * parallel))
         {
             var chunks = images.Chunk(Math.Max(MinChunkSize, (images.Length + parallel - 1) / parallel));
-            var results = await Task.WhenAll(chunks.Select(chunk => Persist(chunk, cancel))).ConfigureAwait(false);
+            var results = await Task.WhenAll(chunks.Select(chunk => Retry(chunk, cancel)));
             if (results.Contains(false)) return false;
         }
 
@@ -45,52 +45,51 @@ internal sealed class ImageWriter(LocalReplica local, Replica peer, StoredCursor
     private async Task MergeSettings(Stamp version)
     {
         if (!version.Beats(_mergedSettings)) return;
-        await local.Sync(peer).ConfigureAwait(false);
-        await local.Service.Catalog.Settle(local.Name).ConfigureAwait(false);
+        await local.Sync(peer);
+        await local.Service.Catalog.Settle(local.Name);
         _mergedSettings = version;
     }
 
     // A failed step would pause all chunks, and fetch them again.
-    private async Task<bool> Persist(ItemImage[] images, CancellationToken cancel)
+    private async Task<bool> Retry(ItemImage[] images, CancellationToken cancel)
     {
         for (var throttles = 1; ; throttles++)
         {
             try
             {
-                return await Apply(images, cancel).ConfigureAwait(false);
+                return await Apply(images, cancel);
             }
             catch (ApiException error) when (error.Code == "ThrottlingException" && throttles < MaxThrottles)
             {
-                await Task.Delay(throttles * ThrottleDelay, local.Service.Time, cancel).ConfigureAwait(false);
+                await Task.Delay(throttles * ThrottleDelay, local.Service.Time, cancel);
             }
         }
     }
 
     private async Task<bool> Apply(ItemImage[] images, CancellationToken cancel)
     {
-        var table = await local.Get().ConfigureAwait(false);
+        var table = await local.Get();
         while (images.Length > 0)
         {
             ConcurrentQueue<(ItemImage Image, ItemRow Row)> newer = [];
-            await SweepStore.ForEach(images, async image =>
+            await TableStore.ForEach(images, async image =>
             {
                 local.Service.Node.TableMailbox()?.Clients.OnSweepRequest();
-                var row = await local.Service.Items.ReadRow(KeyOf(table, image), SweepStore.Timeout, isExact: true)
-                    .ConfigureAwait(false);
+                var row = await local.Service.Items.ReadRow(KeyOf(table, image), TableStore.Timeout, isExact: true);
                 if (image.Stamp().Beats(row.Stamp)) newer.Enqueue((image, row));
-            }, cancel).ConfigureAwait(false);
+            }, cancel);
             if (newer.IsEmpty) return true;
 
             // A marker stays until the cursor has passed every lower version. So if the cursor is unchanged after the
             // reads, an absent key does not stand for a delete that has already beaten its image.
-            if (!await cursor.IsUnchanged().ConfigureAwait(false)) return false;
-            if (!(await local.Get().ConfigureAwait(false)).Replicas!.Follows(peer.Id)) return false;
+            if (!await cursor.IsUnchanged()) return false;
+            if (!(await local.Get()).Replicas!.Follows(peer.Id)) return false;
 
             ConcurrentQueue<ItemImage> conflicts = [];
-            await SweepStore.ForEach(newer, async next =>
+            await TableStore.ForEach(newer, async next =>
             {
-                if (!await Write(next.Image, next.Row).ConfigureAwait(false)) conflicts.Enqueue(next.Image);
-            }, cancel).ConfigureAwait(false);
+                if (!await Write(next.Image, next.Row)) conflicts.Enqueue(next.Image);
+            }, cancel);
             images = [.. conflicts];
         }
 
@@ -100,14 +99,14 @@ internal sealed class ImageWriter(LocalReplica local, Replica peer, StoredCursor
     // The item is not validated, because an index that its writer did not have must not stop replication.
     private async Task<bool> Write(ItemImage image, ItemRow row)
     {
-        var table = await local.Get().ConfigureAwait(false);
+        var table = await local.Get();
         var key = KeyOf(table, image);
         var value = StoredItem.WithTerms(table, image.Value());
         var isReported = image.Stamp().IsExpiry && table.Replicas!.ReportsExpiry(image.Stamp(), isOwn: false);
         var capture = table.Capture is { } plain ? plain with { IsExpiry = isReported } : null;
         try
         {
-            if (!await EntryWrites.Replace(local.Store, table, key, row, value, capture).ConfigureAwait(false))
+            if (!await EntryWrites.Replace(local.Store, table, key, row, value, capture))
                 return false;
         }
         catch (ApiException error) when (error.Code == "ValidationException" && StoredItem.TryDecode(value) is { } item)
@@ -119,9 +118,9 @@ internal sealed class ImageWriter(LocalReplica local, Replica peer, StoredCursor
         }
 
         // A slow write can take effect behind the backfill of a new index.
-        var current = await local.Get().ConfigureAwait(false);
-        if (current.LastIndexId > table.LastIndexId && await local.Store.Read(key).ConfigureAwait(false) is { } found)
-            await Reindexing.Correct(local.Store, current, new KeyedValue(key, found)).ConfigureAwait(false);
+        var current = await local.Get();
+        if (current.LastIndexId > table.LastIndexId && await local.Store.Read(key) is { } found)
+            await Reindexing.Correct(local.Store, current, new KeyedValue(key, found));
         return true;
     }
 }

@@ -13,7 +13,7 @@ internal sealed class LocalReplica(DynamoDbService service, TableDefinition tabl
 
     public DynamoDbService Service => service;
 
-    public SweepStore Store => service.Store;
+    public TableStore Store => service.Store;
 
     public TableLog Log => new(Store, table);
 
@@ -40,17 +40,17 @@ internal sealed class LocalReplica(DynamoDbService service, TableDefinition tabl
     /// <summary>Reads the current definition, and verifies that no loss of data has preceded this call.</summary>
     public async Task<TableDefinition> Read()
     {
-        var read = Require(await service.Catalog.Read(table.Name).ConfigureAwait(false));
-        return Require(await service.Histories.Renew(read).ConfigureAwait(false));
+        var read = Require(await service.Catalog.Read(table.Name));
+        return Require(await service.Histories.Renew(read));
     }
 
     /// <summary>Returns the cached definition.</summary>
     public async ValueTask<TableDefinition> Get() =>
-        Require(await service.Catalog.TryGet(table.Name).ConfigureAwait(false));
+        Require(await service.Catalog.TryGet(table.Name));
 
     /// <summary>Changes the replicas atomically, and returns the definition.</summary>
     public async Task<TableDefinition> Change(Func<ReplicaSet, ReplicaSet> change) =>
-        Require(await TryChange(change).ConfigureAwait(false));
+        Require(await TryChange(change));
 
     /// <summary>Works like <see cref="Change"/>, but does not throw if the change detaches the replica.</summary>
     public Task<TableDefinition?> TryChange(Func<ReplicaSet, ReplicaSet> change) =>
@@ -67,11 +67,11 @@ internal sealed class LocalReplica(DynamoDbService service, TableDefinition tabl
     public Task<Found?> ReadCursorRow(ulong peer) => Store.Read(KeyOf(Id, peer));
 
     public async Task<ReplicaCursor?> ReadCursor(ulong peer) =>
-        Decode<ReplicaCursor>(await ReadCursorRow(peer).ConfigureAwait(false));
+        Decode<ReplicaCursor>(await ReadCursorRow(peer));
 
     /// <summary>Returns the ends of the log once it has every change that committed before this call.</summary>
     public async Task<ImmutableArray<long>> Drain() =>
-        [.. (await Log.Drain().ConfigureAwait(false)).Ends.Select(static end => end.Page)];
+        [.. (await Log.Drain()).Ends.Select(static end => end.Page)];
 
     public Task<T> Call<T>(Replica peer, PeerRequest request) => service.Region.Call<T>(
         table.Name, request with { Ids = new ReplicaIds(table.Replicas!.Id, Id, peer.Id) });
@@ -80,23 +80,23 @@ internal sealed class LocalReplica(DynamoDbService service, TableDefinition tabl
     public async Task<string> Forward(Replica peer, string operation, string json)
     {
         // A restored copy of this cluster has the same ids and credentials. This detaches it.
-        await Read().ConfigureAwait(false);
-        return await Call<string>(peer, new ForwardRequest(peer.Region, operation, json)).ConfigureAwait(false);
+        await Read();
+        return await Call<string>(peer, new ForwardRequest(peer.Region, operation, json));
     }
 
     /// <summary>Detaches the replica, and throws, if a peer has read pages that the local log does not have.</summary>
     public async Task Verify(ReplicaCursor? cursor)
     {
-        foreach (var (shard, at) in (cursor?.Shards ?? []).Index()) await Verify(shard, at).ConfigureAwait(false);
+        foreach (var (shard, at) in (cursor?.Shards ?? []).Index()) await Verify(shard, at);
     }
 
     /// <inheritdoc cref="Verify(ReplicaCursor)"/>
     public async Task Verify(int shard, ShardPosition at)
     {
         if (at.Page == 0) return;
-        var last = await Log.Read(shard, at.Page - 1, 1).ConfigureAwait(false);
+        var last = await Log.Read(shard, at.Page - 1, 1);
         var isRewritten = at.Digest != 0 && last.Pages is [var page] && ShardPosition.DigestOf(page) != at.Digest;
-        if (at.Page > last.End || isRewritten) await DetachAfterRollback().ConfigureAwait(false);
+        if (at.Page > last.End || isRewritten) await DetachAfterRollback();
     }
 
     public Task DetachAfterRollback() => Change(static set => set.Detach("its cluster was rolled back"));
@@ -105,23 +105,23 @@ internal sealed class LocalReplica(DynamoDbService service, TableDefinition tabl
     public async Task<ReplicaReport> Sync(Replica peer, bool drains = false, bool isIdle = false)
     {
         if (drains) Signal(ReplicaSignal.Needed);
-        var own = ReplicaReport.Of(await Read().ConfigureAwait(false));
+        var own = ReplicaReport.Of(await Read());
         var request = new SyncRequest(peer.Region, own, drains) { IsIdle = isIdle };
-        var report = await Call<ReplicaReport>(peer, request).ConfigureAwait(false);
-        await Merge(report).ConfigureAwait(false);
+        var report = await Call<ReplicaReport>(peer, request);
+        await Merge(report);
         return report;
     }
 
     /// <summary>Adopts the members and the newer settings that a peer has reported.</summary>
     public async Task Merge(ReplicaReport report)
     {
-        var merged = await Change(set => set.Merge(report.Replicas)).ConfigureAwait(false);
+        var merged = await Change(set => set.Merge(report.Replicas));
         if (SettingsMerge.Of(merged, report) is null) return;
         var now = service.Time.GetUtcNow();
         await service.Histories.Change(merged, drains: true, (current, ends) =>
             SettingsMerge.Of(Require(current), report) is var (replicas, settings)
                 ? settings.ApplyTo(current, now, ends) with { Replicas = replicas }
-                : current).ConfigureAwait(false);
+                : current);
         service.Jobs.Wake();
     }
 

@@ -40,15 +40,15 @@ internal static class PeerOperations
                 $"The endpoint belongs to the region {call.Service.Region.Name}, not {request.To}. "
                 + "Correct dynamo.dynamodb.region there, or the peer's name and endpoints here.");
         RequireLevel(call.Service);
-        call.Response.WriteResult(await serve(call, table, request).ConfigureAwait(false));
+        call.Response.WriteResult(await serve(call, table, request));
     });
 
     private static async Task<object> Probe(ApiCall call, string name, ProbeRequest request)
     {
-        if (request.IsTarget && await call.Catalog.Read(name).ConfigureAwait(false) is { } existing)
+        if (request.IsTarget && await call.Catalog.Read(name) is { } existing)
             throw NameTaken(existing);
         foreach (var region in request.Onward.Take(ReplicaSet.MaxReplicas))
-            await call.Service.Region.Call<bool>(name, new ProbeRequest(region, [], false)).ConfigureAwait(false);
+            await call.Service.Region.Call<bool>(name, new ProbeRequest(region, [], false));
         return request.WantsLevel ? call.Node.View()?.FormatLevel ?? 0 : true;
     }
 
@@ -56,7 +56,7 @@ internal static class PeerOperations
     private static async Task<ReplicaReport> Join(ApiCall call, string name, JoinRequest request)
     {
         var (remote, settings) = request.Caller;
-        await TableOperations.CreateType(call).ConfigureAwait(false);
+        await TableOperations.CreateType(call);
         var self = new Replica(TableRuntime.NextUInt64(), request.To, ReplicaState.Joining);
         var table = settings.NewTable(name) with
         {
@@ -64,22 +64,22 @@ internal static class PeerOperations
             Replicas = (remote.With([self]) with { Self = self.Id, IsStamped = true })
                 .AtLevel(call.Node.View()?.FormatLevel ?? 0),
         };
-        table = await call.Service.Histories.Begin(table, settings.ViewType).ConfigureAwait(false);
-        await call.Catalog.Create(table).ConfigureAwait(false);
+        table = await call.Service.Histories.Begin(table, settings.ViewType);
+        await call.Catalog.Create(table);
         call.Jobs.Wake();
         return ReplicaReport.Of(table);
     }
 
     private static async Task<ReplicaReport> Sync(ApiCall call, string name, SyncRequest request)
     {
-        var local = Open(call, name, await call.Catalog.Read(name).ConfigureAwait(false), request);
+        var local = Open(call, name, await call.Catalog.Read(name), request);
         var caller = request.Ids!.Caller;
         if (!request.IsIdle) local.Signal(ReplicaSignal.Needed);
-        await local.Merge(request.Caller).ConfigureAwait(false);
-        var ends = request.Drains ? await local.Drain().ConfigureAwait(false) : [];
-        var cursor = await local.ReadCursor(caller).ConfigureAwait(false);
-        var table = await local.Read().ConfigureAwait(false);
-        var status = await ReplicaStatus.Read(local.Store, table.Replicas!).ConfigureAwait(false);
+        await local.Merge(request.Caller);
+        var ends = request.Drains ? await local.Drain() : [];
+        var cursor = await local.ReadCursor(caller);
+        var table = await local.Read();
+        var status = await ReplicaStatus.Read(local.Store, table.Replicas!);
         var lag = status?.Of(caller)?.LagSeconds();
         var report = ReplicaReport.Of(table) with { Ends = ends, Cursor = cursor, LagSeconds = lag };
         return request.Caller.Replicas.Local().Level < ReplicaSet.MergeLevel ? report
@@ -88,18 +88,18 @@ internal static class PeerOperations
 
     private static async Task<ChangeBatch> Pull(ApiCall call, string name, PullRequest request)
     {
-        var local = Open(call, name, await call.Catalog.TryGet(name).ConfigureAwait(false), request);
-        return await new ChangeSource(local, request).Read().ConfigureAwait(false);
+        var local = Open(call, name, await call.Catalog.TryGet(name), request);
+        return await new ChangeSource(local, request).Read();
     }
 
     private static async Task<string> Forward(ApiCall call, string name, ForwardRequest request)
     {
-        var local = Open(call, name, await call.Catalog.Read(name).ConfigureAwait(false), request);
-        RequireCaller(await local.Read().ConfigureAwait(false));
+        var local = Open(call, name, await call.Catalog.Read(name), request);
+        RequireCaller(await local.Read());
         if (request.Operation == "DeleteTable")
         {
             // Without its caller, the replica could be the last one, which is deleted without a hand-over.
-            await call.Catalog.Delete(name, RequireCaller).ConfigureAwait(false);
+            await call.Catalog.Delete(name, RequireCaller);
             return "{}";
         }
 
@@ -108,7 +108,7 @@ internal static class PeerOperations
         using var json = RequestJson.Parse(Encoding.UTF8.GetBytes(request.Json));
         using var response = new ResponseBody();
         var forwarded = new RequestReader(json.RootElement) { Authorization = call.Request.Authorization };
-        await call.Service.Run(operation, forwarded, response.Json).ConfigureAwait(false);
+        await call.Service.Run(operation, forwarded, response.Json);
         return Encoding.UTF8.GetString(response.Complete().Span);
 
         void RequireCaller(TableDefinition table)

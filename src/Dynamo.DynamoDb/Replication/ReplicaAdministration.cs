@@ -23,12 +23,12 @@ internal static class ReplicaAdministration
         {
             var tableName = call.Request.TableName();
             call.Request.ThrowIfInvalid();
-            var table = await call.Catalog.Describe(tableName).ConfigureAwait(false);
-            table = await call.Service.Histories.TryRenew(table).ConfigureAwait(false);
+            var table = await call.Catalog.Describe(tableName);
+            table = await call.Service.Histories.TryRenew(table);
 
             // Once a replica has been reported as detached, no node accepts its writes.
-            if (table.Replicas?.Detached is not null) await call.Catalog.Settle(tableName).ConfigureAwait(false);
-            call.Response.WriteResult(await serve(call, table).ConfigureAwait(false));
+            if (table.Replicas?.Detached is not null) await call.Catalog.Settle(tableName);
+            call.Response.WriteResult(await serve(call, table));
         });
 
     private static Task ListMisdirected(ApiCall call)
@@ -45,8 +45,8 @@ internal static class ReplicaAdministration
         if (peers is not [_, ..]) return null;
         var local = new LocalReplica(call.Service, table);
         var given = call.Request.Element("Barrier") is { } json ? Region.Parse<ReplicaBarrier>(json) : null;
-        var ends = given?.Replica == local.Id ? given.Ends : await local.Drain().ConfigureAwait(false);
-        var pending = await Task.WhenAll(peers.Select(peer => WhyPending(local, peer, ends))).ConfigureAwait(false);
+        var ends = given?.Replica == local.Id ? given.Ends : await local.Drain();
+        var pending = await Task.WhenAll(peers.Select(peer => WhyPending(local, peer, ends)));
         return new ReplicaBarrier(
             local.Id, ends, [.. peers.Select(static peer => peer.Region).Order(StringComparer.Ordinal)],
             [.. pending.OfType<string>()]);
@@ -56,12 +56,12 @@ internal static class ReplicaAdministration
     {
         try
         {
-            var report = await local.Sync(peer).ConfigureAwait(false);
+            var report = await local.Sync(peer);
             if (report.Replicas.Local() is { State: not ReplicaState.Active } replica)
                 return $"The replica in {peer.Region} is {replica.Status()}.";
             if (report.Cursor?.HasReached(ends) != true)
                 return $"{peer.Region} has not applied every write yet. {report.Error}".TrimEnd();
-            await local.Verify(report.Cursor).ConfigureAwait(false);
+            await local.Verify(report.Cursor);
             return null;
         }
         catch (ApiException error)
@@ -76,9 +76,8 @@ internal static class ReplicaAdministration
         var region = call.Request.RequiredString("RegionName");
         call.Request.ThrowIfInvalid();
         if (table.Replicas is not { Detached: null } set || set.PeerIn(region) is not { } peer) return false;
-        await new LocalReplica(call.Service, table).TryChange(current => current.Advance(peer.Id, ReplicaState.Removed))
-            .ConfigureAwait(false);
-        await call.Catalog.Settle(table.Name).ConfigureAwait(false);
+        await new LocalReplica(call.Service, table).TryChange(own => own.Advance(peer.Id, ReplicaState.Removed));
+        await call.Catalog.Settle(table.Name);
         return true;
     }
 
@@ -90,8 +89,8 @@ internal static class ReplicaAdministration
             throw ApiException.Validation(table.WhyReadOnly()!);
         await call.Catalog.TryChange(table, static current => current.Replicas is { Detached: not null } set
             ? current with { Replicas = set.Independent(current.Region) }
-            : current).ConfigureAwait(false);
-        await call.Catalog.Settle(table.Name).ConfigureAwait(false);
+            : current);
+        await call.Catalog.Settle(table.Name);
         return true;
     }
 }

@@ -9,7 +9,7 @@ internal sealed class ReplicaLifecycle(LocalReplica local)
 
     public async Task Step(CancellationToken cancel)
     {
-        var table = await local.Read().ConfigureAwait(false);
+        var table = await local.Read();
         var set = table.Replicas!;
         await (set.Local().State switch
         {
@@ -20,56 +20,56 @@ internal sealed class ReplicaLifecycle(LocalReplica local)
             ReplicaState.Leaving => HandOver(table, cancel),
             ReplicaState.Removed => Delete(table),
             _ => Task.CompletedTask,
-        }).ConfigureAwait(false);
+        });
     }
 
     private async Task AwaitUnstampedWrites(TableDefinition table, CancellationToken cancel)
     {
-        await Catalog.Settle(table.Name).ConfigureAwait(false);
-        await Task.Delay(local.Service.RequestTimeout, local.Service.Time, cancel).ConfigureAwait(false);
-        await local.Change(static set => set with { IsStamped = true }).ConfigureAwait(false);
+        await Catalog.Settle(table.Name);
+        await Task.Delay(local.Service.RequestTimeout, local.Service.Time, cancel);
+        await local.Change(static set => set with { IsStamped = true });
     }
 
     // A peer that did not list this replica could remove the marker of an item that has already been copied here.
     private async Task Join(ReplicaSet set)
     {
         foreach (var peer in set.Peers())
-            if (!(await local.Sync(peer).ConfigureAwait(false)).Replicas.IsStamped) return;
-        await AdvanceIfUnchanged(set, ReplicaState.Copying).ConfigureAwait(false);
+            if (!(await local.Sync(peer)).Replicas.IsStamped) return;
+        await AdvanceIfUnchanged(set, ReplicaState.Copying);
     }
 
     private async Task Activate(ReplicaSet set, CancellationToken cancel)
     {
-        await local.BarrierFrom(set.Peers(), cancel).ConfigureAwait(false);
-        await AdvanceIfUnchanged(set, ReplicaState.Active).ConfigureAwait(false);
+        await local.BarrierFrom(set.Peers(), cancel);
+        await AdvanceIfUnchanged(set, ReplicaState.Active);
     }
 
     // A write is acknowledged only if the replica is still active after it, so the drain includes all such writes.
     private async Task HandOver(TableDefinition table, CancellationToken cancel)
     {
         var staying = table.Replicas!.Peers().FindAll(static peer => peer.State < ReplicaState.Leaving);
-        if (await SyncWith(staying).ConfigureAwait(false) is [])
+        if (await SyncWith(staying) is [])
         {
-            await local.TryChange(static set => set.CancelDeletion()).ConfigureAwait(false);
+            await local.TryChange(static set => set.CancelDeletion());
             return;
         }
 
         if (staying.Exists(static peer => peer.State != ReplicaState.Active)) return;
-        await Catalog.Settle(table.Name).ConfigureAwait(false);
-        await local.BarrierTo(staying, cancel).ConfigureAwait(false);
-        table = await AdvanceIfUnchanged(table.Replicas, ReplicaState.Removed).ConfigureAwait(false);
-        if (table.Replicas!.Local().State == ReplicaState.Removed) await Delete(table).ConfigureAwait(false);
+        await Catalog.Settle(table.Name);
+        await local.BarrierTo(staying, cancel);
+        table = await AdvanceIfUnchanged(table.Replicas, ReplicaState.Removed);
+        if (table.Replicas!.Local().State == ReplicaState.Removed) await Delete(table);
     }
 
     // The peers must know first, because they cannot tell a deleted replica from a lost one. One of them must still
     // be active, because any time may have passed since the hand-over.
     private async Task Delete(TableDefinition table)
     {
-        var isKept = (await SyncWith(table.Replicas!.Peers()).ConfigureAwait(false)).Contains(ReplicaState.Active);
+        var isKept = (await SyncWith(table.Replicas!.Peers())).Contains(ReplicaState.Active);
         await Catalog.TryChange(table, current =>
             current is not { IsDeleting: false, Replicas: { Detached: null } set } || set.Self != local.Id ? current
             : isKept ? current with { IsDeleting = true }
-            : current with { Replicas = set.CancelDeletion() }).ConfigureAwait(false);
+            : current with { Replicas = set.CancelDeletion() });
         local.Service.Jobs.Wake();
     }
 
@@ -81,7 +81,7 @@ internal sealed class ReplicaLifecycle(LocalReplica local)
         {
             try
             {
-                states.Add((await local.Sync(peer).ConfigureAwait(false)).Replicas.Local().State);
+                states.Add((await local.Sync(peer)).Replicas.Local().State);
             }
             catch (ApiException error) when (error.Code == LocalReplica.GoneCode)
             {

@@ -3,7 +3,7 @@ namespace Dynamo.DynamoDb;
 /// <summary>Lengthens the pauses of an idle replica, so that many cost as much as one. It is thread-safe.</summary>
 /// <param name="store">The source of the time and the limits.</param>
 /// <param name="wake">Ends the pause of the step with a key.</param>
-internal sealed class ReplicaPace(SweepStore store, Action<string> wake)
+internal sealed class ReplicaPace(TableStore store, Action<string> wake)
 {
     public static readonly TimeSpan MaxCycle = TimeSpan.FromMinutes(4);
 
@@ -28,7 +28,7 @@ internal sealed class ReplicaPace(SweepStore store, Action<string> wake)
         lock (_lock) (_phase, Cycle) = (phase, TimeSpan.FromTicks(ticks));
     }
 
-    /// <summary>Resumes the normal pace for <see cref="SweepLimits.IdleAfter"/>.</summary>
+    /// <summary>Resumes the normal pace for <see cref="JobLimits.IdleAfter"/>.</summary>
     public void Wake()
     {
         lock (_lock) _wokenAt = store.Time.GetTimestamp();

@@ -17,21 +17,21 @@ internal sealed record ReplicaStatus(DateTimeOffset At, ImmutableArray<PeerStatu
 
     public static Key KeyOf(ReplicaSet set) => LocalReplica.KeyOf(set.Self, set.Self);
 
-    public static async Task<ReplicaStatus?> Read(SweepStore store, ReplicaSet set) =>
-        LocalReplica.Decode<ReplicaStatus>(await store.Read(KeyOf(set)).ConfigureAwait(false));
+    public static async Task<ReplicaStatus?> Read(TableStore store, ReplicaSet set) =>
+        LocalReplica.Decode<ReplicaStatus>(await store.Read(KeyOf(set)));
 
     /// <summary>Returns the age up to which the peers need a table's log. A peer that misses a page copies.</summary>
-    public static async Task<TimeSpan> RetentionOf(SweepStore store, TableDefinition table, DateTimeOffset now)
+    public static async Task<TimeSpan> RetentionOf(TableStore store, TableDefinition table, DateTimeOffset now)
     {
         if (table.Replicas is not { Detached: null } set || set.Peers() is not [_, ..] peers) return TimeSpan.Zero;
-        var status = await Read(store, set).ConfigureAwait(false);
+        var status = await Read(store, set);
         var age = peers.Max(peer =>
             status?.Of(peer.Id) is { } known ? now - (known.BehindSince ?? known.At) + StaleAfter : MaxRetention);
         return age < MaxRetention ? age : MaxRetention;
     }
 
     /// <summary>Returns the state of a table's replication, or null if it has no replica elsewhere.</summary>
-    public static async Task<ReplicationSummary?> Summarize(SweepStore store, TableDefinition table, DateTimeOffset now)
+    public static async Task<ReplicationSummary?> Summarize(TableStore store, TableDefinition table, DateTimeOffset now)
     {
         if (table.Replicas is not { } set) return null;
         var local = set.Local();
@@ -41,7 +41,7 @@ internal sealed record ReplicaStatus(DateTimeOffset At, ImmutableArray<PeerStatu
         string? error;
         try
         {
-            status = await Read(store, set).ConfigureAwait(false);
+            status = await Read(store, set);
             error = status is null ? "Replication has not started. Every node needs dynamo.dynamodb.peers."
                 : now - status.At > StaleAfter + status.Cycle
                     ? $"No node has reported since {status.At:u}. Every node needs dynamo.dynamodb.peers."
@@ -99,7 +99,7 @@ internal sealed record PeerStatus(ulong Id, DateTimeOffset At)
         PeerStatus next;
         try
         {
-            var report = await local.Sync(peer, isIdle: isIdle).ConfigureAwait(false);
+            var report = await local.Sync(peer, isIdle: isIdle);
             var now = local.Service.Time.GetUtcNow();
             next = this with { Cursor = report.Cursor, InboundLagSeconds = report.LagSeconds, ContactAt = now };
             next = next with { Error = null, RemoteError = FaultOf(peer, report, local.Service.MaxValueBytes) };
@@ -113,7 +113,7 @@ internal sealed record PeerStatus(ulong Id, DateTimeOffset At)
 
         try
         {
-            return await next.Measure(local.Log, local.Service.Time.GetUtcNow()).ConfigureAwait(false);
+            return await next.Measure(local.Log, local.Service.Time.GetUtcNow());
         }
         catch (ApiException error)
         {
@@ -141,14 +141,14 @@ internal sealed record PeerStatus(ulong Id, DateTimeOffset At)
 
     private async Task<PeerStatus> Measure(TableLog log, DateTimeOffset now)
     {
-        var extent = await log.ReadExtent().ConfigureAwait(false);
+        var extent = await log.ReadExtent();
         List<DateTimeOffset?> oldest = [Cursor is { Copy: null } ? null : BehindSince ?? now];
         var bytes = 0L;
         foreach (var (shard, (at, start, end)) in (Cursor?.Shards ?? []).Zip(extent.Starts, extent.Ends).Index())
         {
             if (at.Page >= end.Page) continue;
             bytes += (end.Bytes - start.Bytes) / Math.Max(1, end.Page - start.Page) * (end.Page - at.Page);
-            oldest.Add((await log.Read(shard, at.Page, 1).ConfigureAwait(false)).Pages is [var page]
+            oldest.Add((await log.Read(shard, at.Page, 1)).Pages is [var page]
                 ? DateTimeOffset.UnixEpoch + TimeSpan.FromMicroseconds(page.Entries[0].Change.Time)
                 : BehindSince ?? now);
         }

@@ -38,16 +38,16 @@ internal static class ReplicaUpdate
                 $"Cannot add, delete, or update the local region {region} through ReplicaUpdates. "
                 + "Send the request to another region, or use DeleteTable.");
 
-        var table = await call.Catalog.Describe(name).ConfigureAwait(false);
-        table = await call.Service.Histories.Renew(table).ConfigureAwait(false);
+        var table = await call.Catalog.Describe(name);
+        table = await call.Service.Histories.Renew(table);
         if (table.Replicas?.Detached is not null) throw ApiException.Validation(table.WhyReadOnly()!);
         if (overrides is not null) Check(call, table, overrides);
-        if (kind == "Create") return await Create(call, table, region, overrides).ConfigureAwait(false);
+        if (kind == "Create") return await Create(call, table, region, overrides);
         var peer = table.Replicas?.PeerIn(region) ?? throw ApiException.Validation(
             "Replica specified in the Replica Update or Replica Delete action of the request was not found.");
-        return kind == "Delete" ? await Delete(call, table, peer).ConfigureAwait(false)
+        return kind == "Delete" ? await Delete(call, table, peer)
             : await new LocalReplica(call.Service, table)
-                .Change(set => overrides?.ApplyTo(set, peer.Id, call.Time.GetUtcNow()) ?? set).ConfigureAwait(false);
+                .Change(set => overrides?.ApplyTo(set, peer.Id, call.Time.GetUtcNow()) ?? set);
     }
 
     private static void Check(ApiCall call, TableDefinition table, ReplicaOverrides overrides)
@@ -88,17 +88,16 @@ internal static class ReplicaUpdate
         var regions = peers.ConvertAll(static peer => peer.Region);
         var probes = regions.Select(other => new ProbeRequest(other, [region], IsTarget: false))
             .Prepend(new ProbeRequest(region, [service.Region.Name, .. regions], IsTarget: true));
-        foreach (var probe in probes) await service.Region.Call<bool>(table.Name, probe).ConfigureAwait(false);
-        if (table.HasVectors) await RequireVectors(service, table, region).ConfigureAwait(false);
+        foreach (var probe in probes) await service.Region.Call<bool>(table.Name, probe);
+        if (table.HasVectors) await RequireVectors(service, table, region);
 
         table = await service.Histories.Change(table, drains: false, (current, _) =>
-            current with { Replicas = ReplicasOf(current) }).ConfigureAwait(false);
+            current with { Replicas = ReplicasOf(current) });
         var local = new LocalReplica(service, table);
-        var join = new JoinRequest(region, ReplicaReport.Of(await local.Read().ConfigureAwait(false)));
-        var joined = await service.Region.Call<ReplicaReport>(table.Name, join).ConfigureAwait(false);
+        var join = new JoinRequest(region, ReplicaReport.Of(await local.Read()));
+        var joined = await service.Region.Call<ReplicaReport>(table.Name, join);
         table = await local.Change(set =>
-            (overrides?.ApplyTo(set, joined.Replicas.Self, call.Time.GetUtcNow()) ?? set).Merge(joined.Replicas))
-            .ConfigureAwait(false);
+            (overrides?.ApplyTo(set, joined.Replicas.Self, call.Time.GetUtcNow()) ?? set).Merge(joined.Replicas));
         call.Jobs.Wake();
         return table;
     }
@@ -106,7 +105,7 @@ internal static class ReplicaUpdate
     private static async Task RequireVectors(DynamoDbService service, TableDefinition table, string region)
     {
         var probe = new ProbeRequest(region, [], IsTarget: false) { WantsLevel = true };
-        var level = await service.Region.Call<JsonElement>(table.Name, probe).ConfigureAwait(false);
+        var level = await service.Region.Call<JsonElement>(table.Name, probe);
         if (level.ValueKind != JsonValueKind.Number || level.GetInt32() < VectorLayout.Level)
             throw VectorDefinition.TooOld(region);
     }
@@ -126,8 +125,8 @@ internal static class ReplicaUpdate
         var json = JsonSerializer.Serialize(new { TableName = table.Name });
 
         // This detects a copy of the cluster that was started from disk snapshots.
-        await local.Verify((await local.Sync(peer).ConfigureAwait(false)).Cursor).ConfigureAwait(false);
-        await local.Forward(peer, "DeleteTable", json).ConfigureAwait(false);
-        return await local.Change(set => set.Advance(peer.Id, ReplicaState.Leaving)).ConfigureAwait(false);
+        await local.Verify((await local.Sync(peer)).Cursor);
+        await local.Forward(peer, "DeleteTable", json);
+        return await local.Change(set => set.Advance(peer.Id, ReplicaState.Leaving));
     }
 }

@@ -85,7 +85,7 @@ internal sealed class ReplicaWorker(Replicator job, LocalReplica local, ReplicaS
             if (!Leads) _peers.Clear();
             try
             {
-                var normal = IsAssigned() ? await run().ConfigureAwait(false) : TimeSpan.Zero;
+                var normal = IsAssigned() ? await run() : TimeSpan.Zero;
                 var pause = Pace.PauseOf(key, normal, IsAssigned);
 
                 // In an idle replica's turn, the status is stored after the measurements.
@@ -127,17 +127,17 @@ internal sealed class ReplicaWorker(Replicator job, LocalReplica local, ReplicaS
 
     private async Task<TimeSpan> StoreStatus()
     {
-        if (await ReadReplicas().ConfigureAwait(false) is not { } set) return SteadyInterval;
+        if (await ReadReplicas() is not { } set) return SteadyInterval;
         if (!set.Members.SequenceEqual(_set.Members)) Jobs.Wake();
         Adopt(set);
-        var row = await local.Store.Read(ReplicaStatus.KeyOf(set)).ConfigureAwait(false);
+        var row = await local.Store.Read(ReplicaStatus.KeyOf(set));
         var stored = LocalReplica.Decode<ReplicaStatus>(row);
         var peers = set.Peers().Select(peer => StatusOf(peer, stored))
             .Select(known => known with { Error = known.Error ?? ErrorOf(Kind.Follow, known.Id) });
         var status =
             new ReplicaStatus(Time.GetUtcNow(), [.. peers], _markers.Pending, ErrorOf(Kind.Lifecycle, local.Id));
         var value = new Value { Body = TableCodec.Serialize(status with { Cycle = Pace.Cycle }) };
-        await local.Store.CompareAndSet(ReplicaStatus.KeyOf(set), row?.Context ?? default, value).ConfigureAwait(false);
+        await local.Store.CompareAndSet(ReplicaStatus.KeyOf(set), row?.Context ?? default, value);
         return set.Local().State == ReplicaState.Joining ? BusyInterval : SteadyInterval;
     }
 
@@ -146,14 +146,14 @@ internal sealed class ReplicaWorker(Replicator job, LocalReplica local, ReplicaS
     {
         try
         {
-            return (await local.Read().ConfigureAwait(false)).Replicas;
+            return (await local.Read()).Replicas;
         }
         catch (ApiException error) when (error.Code == LocalReplica.GoneCode)
         {
             foreach (var key in _set.Members.Select(member => LocalReplica.KeyOf(local.Id, member.Id)))
             {
-                if (await local.Store.Read(key).ConfigureAwait(false) is { } row)
-                    await local.Store.CompareAndSet(key, row.Context, null).ConfigureAwait(false);
+                if (await local.Store.Read(key) is { } row)
+                    await local.Store.CompareAndSet(key, row.Context, null);
             }
 
             IsGone = true;
@@ -165,19 +165,19 @@ internal sealed class ReplicaWorker(Replicator job, LocalReplica local, ReplicaS
     private async Task<TimeSpan> Advance(CancellationToken cancel)
     {
         if (!ReplicaLifecycle.IsDue(_set)) return SteadyInterval;
-        await new ReplicaLifecycle(local).Step(cancel).ConfigureAwait(false);
+        await new ReplicaLifecycle(local).Step(cancel);
         return BusyInterval;
     }
 
     private async Task<TimeSpan> RemoveMarkers(CancellationToken cancel) =>
-        !ReplicaLifecycle.IsDue(_set) && await _markers.Run(cancel).ConfigureAwait(false)
+        !ReplicaLifecycle.IsDue(_set) && await _markers.Run(cancel)
             ? TimeSpan.Zero
             : local.Store.Limits.RemoveMarkersEvery;
 
     private async Task<TimeSpan> Follow(Replica peer, Follower follower, CancellationToken cancel)
     {
         var startedAt = Time.GetTimestamp();
-        var pause = await follower.Step(cancel).ConfigureAwait(false);
+        var pause = await follower.Step(cancel);
         if (follower.IsAtEnd) return pause + Pace.BackoffOf(KeyOf(Kind.Follow, peer.Id), startedAt);
         if (Leads) Pace.Wake();
         return pause;
@@ -186,13 +186,13 @@ internal sealed class ReplicaWorker(Replicator job, LocalReplica local, ReplicaS
     private async Task<TimeSpan> Sync(Replica peer)
     {
         var known = _peers.GetValueOrDefault(peer.Id)
-            ?? StatusOf(peer, await ReplicaStatus.Read(local.Store, _set).ConfigureAwait(false));
+            ?? StatusOf(peer, await ReplicaStatus.Read(local.Store, _set));
         var startedAt = Time.GetTimestamp();
         var isIdle = !HasNews && known.BehindSince is null && _set.MergesBySetting();
         PeerStatus next;
         try
         {
-            next = _peers[peer.Id] = await known.Refresh(local, peer, isIdle).ConfigureAwait(false);
+            next = _peers[peer.Id] = await known.Refresh(local, peer, isIdle);
         }
         catch (Exception error)
         {

@@ -13,12 +13,12 @@ internal sealed class StoredCursor(LocalReplica local, ulong peer)
     /// <summary>The shards of the current step, or null if it has the whole cursor, as a copy must.</summary>
     public ImmutableArray<int>? Shards { get; set; }
 
-    public async Task Load() => (Value, _context) = await Read().ConfigureAwait(false);
+    public async Task Load() => (Value, _context) = await Read();
 
     /// <summary>Returns whether no other follower has advanced the part of the current step.</summary>
     public async Task<bool> IsUnchanged()
     {
-        var (stored, context) = await Read().ConfigureAwait(false);
+        var (stored, context) = await Read();
         return _context.Span.SequenceEqual(context.Span) || HasSameShards(stored);
     }
 
@@ -32,14 +32,13 @@ internal sealed class StoredCursor(LocalReplica local, ulong peer)
         {
             if (Shards is { } own)
             {
-                (var stored, context) = await Read().ConfigureAwait(false);
+                (var stored, context) = await Read();
                 if (!HasSameShards(stored)) return false;
                 next = new([.. stored!.Shards.Select((at, i) => own.Contains(i) ? next.Shards[i] : at)], Copy: null);
             }
 
             var value = new Value { Body = TableCodec.Serialize(next) };
-            var written = await local.Store.CompareAndSet(LocalReplica.KeyOf(local.Id, peer), context, value)
-                .ConfigureAwait(false);
+            var written = await local.Store.CompareAndSet(LocalReplica.KeyOf(local.Id, peer), context, value);
             if (written is not null) (Value, _context) = (next, written.Context);
             if (written is not null || Shards is null) return written is not null;
         }
@@ -51,7 +50,7 @@ internal sealed class StoredCursor(LocalReplica local, ulong peer)
 
     private async Task<(ReplicaCursor?, ReadOnlyMemory<byte>)> Read()
     {
-        var row = await local.ReadCursorRow(peer).ConfigureAwait(false);
+        var row = await local.ReadCursorRow(peer);
         return (LocalReplica.Decode<ReplicaCursor>(row), row?.Context ?? default);
     }
 }

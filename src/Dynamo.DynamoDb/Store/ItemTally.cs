@@ -20,7 +20,7 @@ internal sealed class ItemTally
     public string Digest => $"{_sum:x32}";
 
     /// <summary>Scans a bucket, or returns null if a function that is called between the pages returns false.</summary>
-    public static async Task<ItemTally?> Read(SweepStore store, string bucket, Func<Task<bool>> continues)
+    public static async Task<ItemTally?> Read(TableStore store, string bucket, Func<Task<bool>> continues)
     {
         var tally = new ItemTally();
         var cursor = default(ScanCursor);
@@ -36,7 +36,7 @@ internal sealed class ItemTally
     }
 
     /// <summary>Scans a bucket while a client waits. Returns null if that fails or takes too long.</summary>
-    public static Task<ItemTally?> TryReadBriefly(SweepStore store, string bucket)
+    public static Task<ItemTally?> TryReadBriefly(TableStore store, string bucket)
     {
         var startedAt = store.Time.GetTimestamp();
         return ApiException.OrNull(

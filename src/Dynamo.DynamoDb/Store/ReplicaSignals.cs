@@ -4,7 +4,7 @@ namespace Dynamo.DynamoDb;
 
 /// <summary>Wakes the nodes of this cluster that replicate a global table. It is thread-safe.</summary>
 /// <remarks>A signal can be lost, which delays replication until the table's next turn.</remarks>
-internal sealed class ReplicaSignals(SweepStore store)
+internal sealed class ReplicaSignals(TableStore store)
 {
     private static readonly TimeSpan RepeatAfter = TimeSpan.FromSeconds(2);
 

@@ -39,7 +39,7 @@ internal sealed class ExpiryJob(DynamoDbService service, bool polls)
         if (isRare && isFirst) return interval * TableRuntime.NextDouble();
         try
         {
-            var dueAt = await expiry.Run(table, table.TimeToLive!, poll.Cancel).ConfigureAwait(false);
+            var dueAt = await expiry.Run(table, table.TimeToLive!, poll.Cancel);
             var left = dueAt - service.Time.GetUtcNow();
             return left < (isRare ? -OverdueAfter : interval) ? left.Value : interval;
         }

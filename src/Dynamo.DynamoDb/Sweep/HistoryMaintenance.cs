@@ -17,15 +17,15 @@ internal sealed class HistoryMaintenance(DynamoDbService service)
 
     private Catalog Catalog => service.Catalog;
 
-    private SweepStore Store => service.Store;
+    private TableStore Store => service.Store;
 
     // A change of what the table keeps takes effect at once. Otherwise the nodes take turns.
     public override async ValueTask<IEnumerable<JobStep>?> Due(JobPoll poll) =>
-        from table in await poll.WithArchive().ConfigureAwait(false)
+        from table in await poll.WithArchive()
         where table.History is not null || !table.KeepsItems || !table.Holds.IsEmpty
         select new JobStep(TaskKinds.History, table.Id, table.Name, async () =>
         {
-            await Run(table, poll.Cancel).ConfigureAwait(false);
+            await Run(table, poll.Cancel);
             var interval = !table.KeepsItems && table.History?.Streams is [_, ..] ? ArchiveEvery : CheckpointEvery;
             return interval * service.Node.Ring.Nodes.Length * (0.5 + TableRuntime.NextDouble());
         })
@@ -36,32 +36,32 @@ internal sealed class HistoryMaintenance(DynamoDbService service)
 
     public async Task Run(TableDefinition listed, CancellationToken cancel)
     {
-        if (await Catalog.Reread(listed).ConfigureAwait(false) is not { } table) return;
-        table = await service.Histories.Renew(table).ConfigureAwait(false);
-        var now = await Checkpoint(table).ConfigureAwait(false);
-        table = await service.Histories.TryFinishDisabling(table, SweepStore.Timeout).ConfigureAwait(false);
-        var forOffsite = await service.Offsite.RetentionOf(table, now).ConfigureAwait(false);
+        if (await Catalog.Reread(listed) is not { } table) return;
+        table = await service.Histories.Renew(table);
+        var now = await Checkpoint(table);
+        table = await service.Histories.TryFinishDisabling(table, TableStore.Timeout);
+        var forOffsite = await service.Offsite.RetentionOf(table, now);
         var ended = forOffsite is null ? table.History?.Offsite : null;
-        var abandoned = await FindAbandonedHolds(table, now).ConfigureAwait(false);
-        if (await Catalog.TryChange(table, current => Expire(current, now, abandoned, ended)).ConfigureAwait(false)
+        var abandoned = await FindAbandonedHolds(table, now);
+        if (await Catalog.TryChange(table, current => Expire(current, now, abandoned, ended))
             is not { } expired) return;
         table = expired;
 
         foreach (var obsolete in table.History?.ObsoleteLogs ?? [])
         {
-            if (!await Delete(table, obsolete, cancel).ConfigureAwait(false)) return;
+            if (!await Delete(table, obsolete, cancel)) return;
             await Catalog.TryChange(table, current => current with
             {
                 History = current.History! with { ObsoleteLogs = current.History.ObsoleteLogs.Remove(obsolete) },
-            }).ConfigureAwait(false);
+            });
         }
 
         if (table.KeepsItems || table.History is { Streams: [_, ..] } or { Offsite: not null })
-            await Trim(table, now, forOffsite ?? TimeSpan.Zero, cancel).ConfigureAwait(false);
-        else if (table.History is null || await Delete(table, table.History.Log, cancel).ConfigureAwait(false))
-            await Catalog.RemoveFromArchive(table).ConfigureAwait(false);
+            await Trim(table, now, forOffsite ?? TimeSpan.Zero, cancel);
+        else if (table.History is null || await Delete(table, table.History.Log, cancel))
+            await Catalog.RemoveFromArchive(table);
         if (table is { IsBackup: true, Archived.IsDeletedTable: true })
-            await new BackupVerifier(service, table).Count(cancel).ConfigureAwait(false);
+            await new BackupVerifier(service, table).Count(cancel);
     }
 
     // Returns the time, which is trusted if there is a log to trim.
@@ -69,13 +69,13 @@ internal sealed class HistoryMaintenance(DynamoDbService service)
     {
         if (table.History is not { } history) return service.Time.GetUtcNow();
         var log = new TableLog(Store, table);
-        var taken = await log.TakeCheckpoint().ConfigureAwait(false);
+        var taken = await log.TakeCheckpoint();
         if (table.IsCapturing && history.CompleteAt is null) return taken.Time;
 
         // An idle log gets one more checkpoint, whose earlier ends let its last pages be trimmed.
-        var last = await log.CheckpointsUntil(DateTimeOffset.MaxValue).FirstOrDefaultAsync().ConfigureAwait(false);
+        var last = await log.CheckpointsUntil(DateTimeOffset.MaxValue).FirstOrDefaultAsync();
         if (last is null || last.Epoch != taken.Epoch || !last.Before.SequenceEqual(taken.After))
-            await log.Store(taken).ConfigureAwait(false);
+            await log.Store(taken);
         return taken.Time;
     }
 
@@ -84,7 +84,7 @@ internal sealed class HistoryMaintenance(DynamoDbService service)
         var old = table.Holds.Where(hold => now - hold.Since > Margin).Select(static hold => hold.Id).ToHashSet();
         if (old.Count > 0)
             old.ExceptWith(
-                (await Catalog.ListAll().ConfigureAwait(false)).Select(static other => other.Filling?.Id ?? ""));
+                (await Catalog.ListAll()).Select(static other => other.Filling?.Id ?? ""));
         return old;
     }
 
@@ -109,13 +109,13 @@ internal sealed class HistoryMaintenance(DynamoDbService service)
         var forStreams = history.Streams.IsEmpty ? TimeSpan.Zero : service.StreamRetention;
         var forRecovery = history.RecoveryDays == 0 ? TimeSpan.Zero : TimeSpan.FromDays(history.RecoveryDays) + Margin;
         var log = new TableLog(Store, table);
-        var forPeers = await ReplicaStatus.RetentionOf(Store, table, now).ConfigureAwait(false);
+        var forPeers = await ReplicaStatus.RetentionOf(Store, table, now);
         var oldest = await log.CheckpointsUntil(now - new[] { forStreams, forRecovery, forPeers, forOffsite }.Max())
-            .FirstOrDefaultAsync(cancel).ConfigureAwait(false);
+            .FirstOrDefaultAsync(cancel);
         if (oldest is null) return;
-        var extent = await log.ReadExtent().ConfigureAwait(false);
+        var extent = await log.ReadExtent();
         if (!extent.IsPurged || extent.Starts.Zip(oldest.Before).Any(static pair => pair.First.Page < pair.Second.Page))
-            await Purge(table, log, oldest.Time, oldest.Before, cancel).ConfigureAwait(false);
+            await Purge(table, log, oldest.Time, oldest.Before, cancel);
     }
 
     private Task<bool> Delete(TableDefinition table, LogId log, CancellationToken cancel) =>
@@ -127,17 +127,17 @@ internal sealed class HistoryMaintenance(DynamoDbService service)
         CancellationToken cancel)
     {
         var isDone = false;
-        await SweepClaim.Run(Store, SweepStore.ClaimKey(Name, table.Id), async claim =>
+        await JobClaim.Run(Store, TableStore.ClaimKey(Name, table.Id), async claim =>
         {
             var hasCheckpoints = true;
             do
             {
                 if (hasCheckpoints)
-                    hasCheckpoints = !await log.DeleteCheckpointsBefore(before, cancel).ConfigureAwait(false);
-                isDone = !hasCheckpoints && (await log.Trim(starts).ConfigureAwait(false)).IsPurged;
+                    hasCheckpoints = !await log.DeleteCheckpointsBefore(before, cancel);
+                isDone = !hasCheckpoints && (await log.Trim(starts)).IsPurged;
             }
-            while (!isDone && await claim.EndPage(cancel).ConfigureAwait(false));
-        }).ConfigureAwait(false);
+            while (!isDone && await claim.EndPage(cancel));
+        });
         return isDone;
     }
 }

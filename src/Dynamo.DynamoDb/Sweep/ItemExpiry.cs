@@ -7,7 +7,7 @@ namespace Dynamo.DynamoDb;
 /// A node searches its own index rows, which costs no message, and deletes in the partitions whose first reachable
 /// owner it is. It deletes in the others only if their owners make no progress. An instance serves one table.
 /// </remarks>
-internal sealed class ItemExpiry(SweepStore store, Catalog catalog)
+internal sealed class ItemExpiry(TableStore store, Catalog catalog)
 {
     private const string Name = "expiry";
     private const int PageSize = 256;
@@ -36,7 +36,7 @@ internal sealed class ItemExpiry(SweepStore store, Catalog catalog)
         // This node's clock only decides whether it is worth claiming the task.
         var now = store.Time.GetUtcNow();
         var range = IndexTerms.RangeOf(table, ttl, OldestOf(now), DateTimeOffset.MaxValue.ToUnixTimeSeconds() - 1);
-        if (await Find(range, 1).ConfigureAwait(false) is not { Places: [var first, ..] }) return null;
+        if (await Find(range, 1) is not { Places: [var first, ..] }) return null;
 
         var dueAt = DateTimeOffset.FromUnixTimeSeconds(IndexTerms.ExpiryOf(first.Term.Span) + 1);
         if (dueAt > now) return dueAt;
@@ -44,8 +44,8 @@ internal sealed class ItemExpiry(SweepStore store, Catalog catalog)
         var takesAll = store.Time.GetElapsedTime(head.Since) >= StalledAfter;
         if (Polls && !takesAll) return dueAt;
 
-        var key = SweepStore.ClaimKey(Polls ? Name : $"{Name}-{store.Node.Self.Name}", table.Id);
-        await SweepClaim.Run(store, key, claim => DeleteAll(table, ttl, claim, takesAll, cancel)).ConfigureAwait(false);
+        var key = TableStore.ClaimKey(Polls ? Name : $"{Name}-{store.Node.Self.Name}", table.Id);
+        await JobClaim.Run(store, key, claim => DeleteAll(table, ttl, claim, takesAll, cancel));
         return dueAt;
     }
 
@@ -54,25 +54,25 @@ internal sealed class ItemExpiry(SweepStore store, Catalog catalog)
     private async Task<Matches> Find(IndexRange range, int limit)
     {
         var request = new FindRequest(range, limit) { ReturnsCandidates = true, IsLocal = !Polls };
-        var outcome = await store.Execute(request with { Timeout = SweepStore.Timeout }).ConfigureAwait(false);
+        var outcome = await store.Execute(request with { Timeout = TableStore.Timeout });
         return outcome as Matches ?? throw ApiException.From(outcome);
     }
 
     private async Task DeleteAll(
-        TableDefinition table, TimeToLiveDefinition ttl, SweepClaim claim, bool takesAll, CancellationToken cancel)
+        TableDefinition table, TimeToLiveDefinition ttl, JobClaim claim, bool takesAll, CancellationToken cancel)
     {
-        if (await claim.ReadTrustedTime().ConfigureAwait(false) is not { } now) return;
+        if (await claim.ReadTrustedTime() is not { } now) return;
 
         // A term drops the fraction of a second, so its second must have ended.
         var range = IndexTerms.RangeOf(table, ttl, OldestOf(now), now.ToUnixTimeSeconds() - 1);
-        var peers = table.Replicas is { } set ? await ReplicaStatus.Read(store, set).ConfigureAwait(false) : null;
+        var peers = table.Replicas is { } set ? await ReplicaStatus.Read(store, set) : null;
         var failures = new ConcurrentDictionary<int, ApiException>();
         while (true)
         {
-            var page = await Find(range, PageSize).ConfigureAwait(false);
-            await store.Change(page.Places, DeleteIfOwn, cancel).ConfigureAwait(false);
-            if (page.Last || await IfEnabled(table, ttl).ConfigureAwait(false) is null) break;
-            if (!await claim.EndPage(cancel).ConfigureAwait(false)) break;
+            var page = await Find(range, PageSize);
+            await store.Change(page.Places, DeleteIfOwn, cancel);
+            if (page.Last || await IfEnabled(table, ttl) is null) break;
+            if (!await claim.EndPage(cancel)) break;
             range = range with { After = page.Places[^1] };
         }
 
@@ -87,7 +87,7 @@ internal sealed class ItemExpiry(SweepStore store, Catalog catalog)
                 return;
             try
             {
-                await Delete(table, ttl, place, peers).ConfigureAwait(false);
+                await Delete(table, ttl, place, peers);
             }
             catch (ApiException error)
             {
@@ -101,10 +101,10 @@ internal sealed class ItemExpiry(SweepStore store, Catalog catalog)
         TableDefinition table, TimeToLiveDefinition ttl, IndexPlace candidate, ReplicaStatus? peers)
     {
         var key = Candidates.KeyOf(table, candidate);
-        if (await store.Read(key).ConfigureAwait(false) is not { } found
+        if (await store.Read(key) is not { } found
             || store.CorruptItems.Decode(table, new KeyedValue(key, found)) is not { } item
             || IndexTerms.ExpiryOf(ttl, item) != IndexTerms.ExpiryOf(candidate.Term.Span)
-            || await IfEnabled(table, ttl).ConfigureAwait(false) is not { } current) return;
+            || await IfEnabled(table, ttl) is not { } current) return;
 
         // The marker beats only this version, so a renewal in another region wins.
         var stamp = StoredItem.StampOf(found.Siblings[0].Value!) with { IsExpiry = true };
@@ -112,12 +112,12 @@ internal sealed class ItemExpiry(SweepStore store, Catalog catalog)
             current.Replicas?.ReportsExpiry(stamp, isOwn: true, id => peers?.Of(id)?.MayBeLost() == true) != false;
         var capture = current.Capture is { } plain ? plain with { IsExpiry = isReported } : null;
         var marker = current.Replicas is null ? null : StoredItem.Encode(current, null, stamp);
-        await EntryWrites.Replace(store, current, key, ItemRow.Of(found), marker, capture).ConfigureAwait(false);
+        await EntryWrites.Replace(store, current, key, ItemRow.Of(found), marker, capture);
     }
 
     // Returns the current definition if it still has the setting.
     private async Task<TableDefinition?> IfEnabled(TableDefinition table, TimeToLiveDefinition ttl) =>
-        await catalog.TryGet(table.Name).ConfigureAwait(false) is { } current && current.Id == table.Id
+        await catalog.TryGet(table.Name) is { } current && current.Id == table.Id
         && current.TimeToLive == ttl && current.Replicas?.Detached is null
             ? current
             : null;

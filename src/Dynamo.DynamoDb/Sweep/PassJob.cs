@@ -16,14 +16,14 @@ internal sealed class PassJob(DynamoDbService service, bool isAwaited)
         foreach (var write in service.Store.WrittenAt)
             if (service.Time.GetElapsedTime(write.Value) > IdleAfter) service.Store.WrittenAt.TryRemove(write);
         if (poll.Tables.Count == 0) return [];
-        var (generation, conversion) = (await poll.Generation().ConfigureAwait(false), new IndexConversion(service));
-        var states = await poll.States().ConfigureAwait(false);
+        var (generation, conversion) = (await poll.Generation(), new IndexConversion(service));
+        var states = await poll.States();
         if (poll.Tables.Exists(static table => table.Indexes.Any(static index => index.IsBackfilling)))
             poll.Next = BackfillPoll;
 
         // A pass that another node has begun is joined, and finished if that node fails.
         var hasWaiting = !isAwaited && states.Values.Any(state => IsRare(state) && state.IsDue(Now));
-        var tasks = hasWaiting ? await service.Store.List(StoredTask.Tasks).ConfigureAwait(false) : [];
+        var tasks = hasWaiting ? await service.Store.List(StoredTask.Tasks) : [];
         var begun = tasks.Select(static task => System.Text.Encoding.UTF8.GetString(task.Key.SortKey)).ToHashSet();
 
         // A new build would make the pass over the items begin again.
@@ -47,7 +47,7 @@ internal sealed class PassJob(DynamoDbService service, bool isAwaited)
 
         // One node has the first turn at a small table's routine pass, or all would compete for each claim.
         var hasTurn = IsLarge(state) || PartWorkers.RankOf(
-            service.Node, service.Node.Ring.PartitionOf(SweepStore.ClaimKey(TablePass.Name, id))) == 0;
+            service.Node, service.Node.Ring.PartitionOf(TableStore.ClaimKey(TablePass.Name, id))) == 0;
         return state.IsDue(Now - (hasTurn ? TimeSpan.Zero : OverdueAfter * poll.Factor));
     }
 

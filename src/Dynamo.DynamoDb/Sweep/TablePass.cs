@@ -5,7 +5,7 @@ namespace Dynamo.DynamoDb;
 /// The first complete pass after an index was created is its backfill. Later passes remove the terms of deleted
 /// indexes, and correct the delayed writes that <see cref="Reindexing.AfterWrite"/> has not.
 /// </remarks>
-internal sealed class TablePass(SweepStore store, Catalog catalog)
+internal sealed class TablePass(TableStore store, Catalog catalog)
 {
     /// <summary>The task's name in its claim.</summary>
     public const string Name = "pass";
@@ -28,27 +28,27 @@ internal sealed class TablePass(SweepStore store, Catalog catalog)
         for (var continues = true; continues;)
         {
             continues = false;
-            if (await ReadDue(listed, task).ConfigureAwait(false) is not { } due) return;
+            if (await ReadDue(listed, task) is not { } due) return;
             TaskTotals? totals = null;
-            if (due.Scan is { } scan && (totals = await Join(due, task, scan, cancel).ConfigureAwait(false)) is null)
+            if (due.Scan is { } scan && (totals = await Join(due, task, scan, cancel)) is null)
                 return;
-            await SweepClaim.Run(store, SweepStore.ClaimKey(Name, IdOf(listed)), async claim =>
+            await JobClaim.Run(store, TableStore.ClaimKey(Name, IdOf(listed)), async claim =>
             {
-                if (await ReadDue(listed, task).ConfigureAwait(false) is not { } pass) return;
+                if (await ReadDue(listed, task) is not { } pass) return;
                 if (pass.Scan?.Id != due.Scan?.Id) continues = true;
-                else if (totals is not null) await Finish(pass, task, totals, cancel).ConfigureAwait(false);
-                else continues = await RunAlone(pass, task, claim, cancel).ConfigureAwait(false);
-            }).ConfigureAwait(false);
+                else if (totals is not null) await Finish(pass, task, totals, cancel);
+                else continues = await RunAlone(pass, task, claim, cancel);
+            });
         }
     }
 
     private async Task<Pass?> ReadDue(TableDefinition listed, StoredTask task)
     {
-        if (await Reread(listed).ConfigureAwait(false) is not { } table) return null;
-        var state = await store.ReadState(IdOf(table)).ConfigureAwait(false);
+        if (await Reread(listed) is not { } table) return null;
+        var state = await store.ReadState(IdOf(table));
         var isBackfill = EntriesOf is null && state.NeedsBackfill(table);
         if (!isBackfill && !state.IsDue(store.Time.GetUtcNow())) return null;
-        return new Pass(table, state, await task.Read().ConfigureAwait(false))
+        return new Pass(table, state, await task.Read())
         {
             IsBackfill = isBackfill,
             IsAwaited = isBackfill || (EntriesOf is null && table.Builds.Any(IsFilling)),
@@ -74,55 +74,55 @@ internal sealed class TablePass(SweepStore store, Catalog catalog)
     private Task<TaskTotals?> Join(Pass pass, StoredTask task, SplitScan scan, CancellationToken cancel)
     {
         var table = pass.Table;
-        var (workers, ratio) = pass.IsAwaited ? (BackfillWorkers, SweepPace.Shared) : (1, SweepPace.Routine);
+        var (workers, ratio) = pass.IsAwaited ? (BackfillWorkers, JobPace.Shared) : (1, JobPace.Routine);
         return new PartWorkers(task, scan, Page, IsWanted) { Workers = workers, PauseRatio = ratio }.Run(cancel);
 
         Task<ScanCursor?> Page(PartPage part) => SweepPage(table, part.From, part.Totals, part.Last, cancel);
 
         async Task<bool> IsWanted()
         {
-            if (await Continued(table).ConfigureAwait(false) is not { } current) return false;
+            if (await Continued(table) is not { } current) return false;
             table = current;
             return true;
         }
     }
 
     // Returns whether the table is large, so that the rest of the pass has been split.
-    private async Task<bool> RunAlone(Pass pass, StoredTask task, SweepClaim claim, CancellationToken cancel)
+    private async Task<bool> RunAlone(Pass pass, StoredTask task, JobClaim claim, CancellationToken cancel)
     {
         var (table, state, stored) = pass;
         if (state.Progress is not { } progress || progress.LastIndexId != table.LastIndexId)
         {
             // Until every cache has the definition, nodes can still write items without the new terms.
-            if (pass.IsBackfill) await catalog.Settle(table.Name).WaitAsync(cancel).ConfigureAwait(false);
+            if (pass.IsBackfill) await catalog.Settle(table.Name).WaitAsync(cancel);
             progress = new PassProgress(table.LastIndexId, default, new TableStatistics());
         }
 
         var totals = new TaskTotals { Statistics = progress.Counted, Items = progress.Counted.ItemCount };
-        var pace = new SweepPace(store, pass.IsAwaited ? SweepPace.Prompt : SweepPace.Routine);
-        while (await SweepPage(table, progress.Next, totals, last: null, cancel).ConfigureAwait(false) is { } next)
+        var pace = new JobPace(store, pass.IsAwaited ? JobPace.Prompt : JobPace.Routine);
+        while (await SweepPage(table, progress.Next, totals, last: null, cancel) is { } next)
         {
             if (store.IsLarge(totals.Items, next))
             {
                 var kind = pass.IsAwaited ? TaskKinds.Backfill : TaskKinds.Check;
                 var split = new TaskState(kind, table.Name, pass.Subject) { Context = stored?.Context ?? default };
-                await task.Split(split, next, totals, state.Statistics.ItemCount).ConfigureAwait(false);
+                await task.Split(split, next, totals, state.Statistics.ItemCount);
                 return true;
             }
 
             progress = progress with { Next = next };
-            if (!await pace.EndPage(cancel).ConfigureAwait(false)) continue;
-            if (await Continued(table).ConfigureAwait(false) is not { } current) return false;
+            if (!await pace.EndPage(cancel)) continue;
+            if (await Continued(table) is not { } current) return false;
             table = current;
 
             // The compare-and-set keeps two nodes from continuing the same checkpoint, and so from counting twice.
-            var saved = await store.WriteState(IdOf(table), state with { Progress = progress }).ConfigureAwait(false);
-            if (saved is null || !await claim.Renew().ConfigureAwait(false)) return false;
+            var saved = await store.WriteState(IdOf(table), state with { Progress = progress });
+            if (saved is null || !await claim.Renew()) return false;
             state = saved;
         }
 
         totals.Worked = pace.Worked;
-        await Finish(pass with { State = state }, task, totals, cancel).ConfigureAwait(false);
+        await Finish(pass with { State = state }, task, totals, cancel);
         return false;
     }
 
@@ -136,11 +136,11 @@ internal sealed class TablePass(SweepStore store, Catalog catalog)
         // Every page was read with a definition that had these indexes. They are activated first, because the new state
         // discards the scan's progress.
         foreach (var index in table.Indexes.Where(index => index.IsBackfilling && pass.IsBackfill))
-            await catalog.ActivateIndex(table, index.Id).ConfigureAwait(false);
+            await catalog.ActivateIndex(table, index.Id);
         if (pass.IsAwaited && table.HasBuilds)
-            await catalog.TryChange(table, current => Advance(current, pass)).ConfigureAwait(false);
-        await store.WriteState(IdOf(table), next with { Context = state.Context }).ConfigureAwait(false);
-        await task.End(stored, cancel).ConfigureAwait(false);
+            await catalog.TryChange(table, current => Advance(current, pass));
+        await store.WriteState(IdOf(table), next with { Context = state.Context });
+        await task.End(stored, cancel);
     }
 
     // Passes become rarer while a table does not change, and work for about 0.5% of the time at most.
@@ -153,14 +153,14 @@ internal sealed class TablePass(SweepStore store, Catalog catalog)
     private async Task<ScanCursor?> SweepPage(
         TableDefinition table, ScanCursor from, TaskTotals totals, PartitionId? last, CancellationToken cancel)
     {
-        var page = await store.Scan(TableType.BucketOf(IdOf(table)), from, through: last).ConfigureAwait(false);
+        var page = await store.Scan(TableType.BucketOf(IdOf(table)), from, through: last);
         totals.Items += page.Items.Length;
         if (EntriesOf is { } index)
         {
             foreach (var row in page.Items) totals.Statistics.AddEntry(row.Found.Siblings[0].Value!);
             await store.Change(page.Items, row => StaleEntries.Collect(
                 store, table, IndexEntry.Decode(index, row.Found.Siblings[0].Value!),
-                fences: StaleEntries.IsOld(row.Found, store.Limits, store.Time)), cancel).ConfigureAwait(false);
+                fences: StaleEntries.IsOld(row.Found, store.Limits, store.Time)), cancel);
             return page.Next;
         }
 
@@ -172,18 +172,18 @@ internal sealed class TablePass(SweepStore store, Catalog catalog)
             intact.Add(row);
         }
 
-        await Reindexing.CorrectAll(store, table, intact, cancel).ConfigureAwait(false);
+        await Reindexing.CorrectAll(store, table, intact, cancel);
         return page.Next;
     }
 
     // Returns the current definition, or null if it has a new index, which needs a pass from the start.
     private async Task<TableDefinition?> Continued(TableDefinition table) =>
-        await Reread(table).ConfigureAwait(false) is { } current && current.LastIndexId == table.LastIndexId
+        await Reread(table) is { } current && current.LastIndexId == table.LastIndexId
             ? current
             : null;
 
     private async Task<TableDefinition?> Reread(TableDefinition table) =>
-        await catalog.Read(table.Name).ConfigureAwait(false) is { IsDeleting: false } current && current.Id == table.Id
+        await catalog.Read(table.Name) is { IsDeleting: false } current && current.Id == table.Id
         && current.BucketIds.Contains(IdOf(table))
             ? current
             : null;

@@ -2,7 +2,7 @@ namespace Dynamo.DynamoDb;
 
 /// <summary>Removes the items of a deleted table: at once, and again an hour later for delayed writes.</summary>
 /// <remarks>Its progress is in the list of deleted tables, so a poll for the other tasks does not read it.</remarks>
-internal sealed class TablePurge(SweepStore store, Catalog catalog)
+internal sealed class TablePurge(TableStore store, Catalog catalog)
     : Job("Purging the deleted table with the id", slots: 2)
 {
     private const int IdlePagesPerStep = 8, MaxSwapBytes = 512 << 10;
@@ -18,7 +18,7 @@ internal sealed class TablePurge(SweepStore store, Catalog catalog)
     {
         // A deleted table stays listed for an hour, so the list has its own interval.
         if (store.Time.GetElapsedTime(_listed.At) < _listed.Interval) return null;
-        var deleted = await catalog.ListDeleted().ConfigureAwait(false);
+        var deleted = await catalog.ListDeleted();
         _listed = (store.Time.GetTimestamp(), JobPoll.Every * (deleted.Count / JobPoll.EntriesPerPoll));
 
         // In the same order, the nodes would compete for every claim.
@@ -33,13 +33,13 @@ internal sealed class TablePurge(SweepStore store, Catalog catalog)
     {
         // Every node queues every table, so most have been purged by the time that their turn comes.
         var key = TableType.DeletedKey(listed.Id);
-        if (await store.Read(key).ConfigureAwait(false) is not { } entry) return;
+        if (await store.Read(key) is not { } entry) return;
         var table = DeletedTable.Of(new KeyedValue(key, entry));
         if (!IsDue(table, store.Time.GetUtcNow())) return;
         try
         {
-            if (await TryFinish(table, entry, cancel).ConfigureAwait(false)) return;
-            await TryFinish(table, entry, cancel).ConfigureAwait(false);
+            if (await TryFinish(table, entry, cancel)) return;
+            await TryFinish(table, entry, cancel);
         }
         catch (TaskSupersededException)
         {
@@ -52,34 +52,34 @@ internal sealed class TablePurge(SweepStore store, Catalog catalog)
     {
         var task = new StoredTask(store, table.Id);
         var subject = $"{TaskKinds.Purge} {table.DeletedAt.ToUnixTimeSeconds()} {table.PurgedAt?.ToUnixTimeSeconds()}";
-        var stored = await task.Read().ConfigureAwait(false);
+        var stored = await task.Read();
         var scan = stored?.Subject == subject ? stored.Scan : null;
         if (scan is not null
-            && await new PartWorkers(task, scan, Page, () => IsStillDeleted(table)).Run(cancel).ConfigureAwait(false)
+            && await new PartWorkers(task, scan, Page, () => IsStillDeleted(table)).Run(cancel)
                 is null) return true;
 
-        var (pace, isSplit) = (new SweepPace(store, SweepPace.Prompt), false);
-        await SweepClaim.Run(store, SweepStore.ClaimKey(TablePass.Name, table.Id), async claim =>
+        var (pace, isSplit) = (new JobPace(store, JobPace.Prompt), false);
+        await JobClaim.Run(store, TableStore.ClaimKey(TablePass.Name, table.Id), async claim =>
         {
-            var (state, totals) = (await store.ReadState(table.Id).ConfigureAwait(false), new TaskTotals());
-            if (scan is null && await DeleteAlone(table, totals, claim, pace, cancel).ConfigureAwait(false) is { } rest)
+            var (state, totals) = (await store.ReadState(table.Id), new TaskTotals());
+            if (scan is null && await DeleteAlone(table, totals, claim, pace, cancel) is { } rest)
             {
                 var split = new TaskState(TaskKinds.Purge, table.Id, subject) { Context = stored?.Context ?? default };
                 var width = store.WidthFor(totals.Items, rest);
-                await task.Split(split, rest, totals, state.Statistics.ItemCount, width).ConfigureAwait(false);
+                await task.Split(split, rest, totals, state.Statistics.ItemCount, width);
                 isSplit = true;
                 return;
             }
 
-            await task.End(stored, cancel).ConfigureAwait(false);
+            await task.End(stored, cancel);
             if (!state.Context.IsEmpty)
-                await store.CompareAndSet(SweepStore.StateKey(table.Id), state.Context, null).ConfigureAwait(false);
+                await store.CompareAndSet(TableStore.StateKey(table.Id), state.Context, null);
             var next = table.PurgedAt is null ? (table with { PurgedAt = store.Time.GetUtcNow() }).Encode() : null;
-            await store.CompareAndSet(TableType.DeletedKey(table.Id), entry.Context, next).ConfigureAwait(false);
-        }).ConfigureAwait(false);
+            await store.CompareAndSet(TableType.DeletedKey(table.Id), entry.Context, next);
+        });
 
         // All nodes work on a backlog of small tables at once, so each takes only the share of a routine pass.
-        if (!isSplit) await pace.EndTask(cancel).ConfigureAwait(false);
+        if (!isSplit) await pace.EndTask(cancel);
         return !isSplit;
 
         Task<ScanCursor?> Page(PartPage part) => DeletePage(table, part, cancel);
@@ -87,11 +87,11 @@ internal sealed class TablePurge(SweepStore store, Catalog catalog)
 
     // Returns null once all items are deleted, or the position at which the table has turned out to be large.
     private async Task<ScanCursor?> DeleteAlone(
-        DeletedTable table, TaskTotals totals, SweepClaim claim, SweepPace pace, CancellationToken cancel)
+        DeletedTable table, TaskTotals totals, JobClaim claim, JobPace pace, CancellationToken cancel)
     {
         var last = new PartitionId(store.Node.Ring.PartitionCount - 1);
         var page = new PartPage(default, last, totals, static () => null, EndStep);
-        while (await DeletePage(table, page, cancel).ConfigureAwait(false) is { } next)
+        while (await DeletePage(table, page, cancel) is { } next)
         {
             if (store.CanSplit) return next;
             page = page with { From = next };
@@ -101,7 +101,7 @@ internal sealed class TablePurge(SweepStore store, Catalog catalog)
 
         async Task EndStep()
         {
-            if (await pace.EndPage(cancel).ConfigureAwait(false) && !await claim.Renew().ConfigureAwait(false))
+            if (await pace.EndPage(cancel) && !await claim.Renew())
                 throw new TaskSupersededException();
         }
     }
@@ -113,20 +113,20 @@ internal sealed class TablePurge(SweepStore store, Catalog catalog)
         ScanCursor? next = part.From;
         while (next is { } from && items.Count <= store.Limits.SmallTableItems)
         {
-            var page = await store.Scan(table.Bucket, from, through: part.Last).ConfigureAwait(false);
+            var page = await store.Scan(table.Bucket, from, through: part.Last);
             foreach (var (key, found) in page.Items)
                 items.Add(new(key, ItemRow.Of(found).Version, found.Context, found.Siblings[0].Value!.Body.Length));
-            if ((next = page.Next) is not null) await part.EndStep().ConfigureAwait(false);
+            if ((next = page.Next) is not null) await part.EndStep();
         }
 
         // A copy can bring the id back, and writes the definition before the items. Checking after the reads therefore
         // protects every item that it writes.
-        if (items.Count > 0 && !await IsStillDeleted(table).ConfigureAwait(false)) throw new TaskSupersededException();
+        if (items.Count > 0 && !await IsStillDeleted(table)) throw new TaskSupersededException();
         foreach (var step in items.Chunk(store.Limits.PageSize * (store.AreClientsActive ? 1 : IdlePagesPerStep)))
         {
             var batches = step.GroupBy(item => store.Node.Ring.PartitionOf(item.Key)).SelectMany(Batches);
-            await SweepStore.ForEach(batches, batch => Delete(batch, cancel), cancel).ConfigureAwait(false);
-            if (step.Length < items.Count) await part.EndStep().ConfigureAwait(false);
+            await TableStore.ForEach(batches, batch => Delete(batch, cancel), cancel);
+            if (step.Length < items.Count) await part.EndStep();
         }
 
         part.Totals.Items += items.Count;
@@ -145,17 +145,16 @@ internal sealed class TablePurge(SweepStore store, Catalog catalog)
         var swap = new BulkSwapRequest([.. batch.Select(static item => (item.Key, item.Version, (Value?)null))]);
         var isDone = false;
         if (batch.Length >= store.Limits.MinSwapItems && store.CanSplit)
-            await (store.AreClientsActive ? store.Swaps.Run(Swap, cancel) : Swap()).ConfigureAwait(false);
+            await (store.AreClientsActive ? store.Swaps.Run(Swap, cancel) : Swap());
         if (isDone) return;
-        await store.Change(batch, item => store.CompareAndSet(item.Key, item.Context, null), cancel)
-            .ConfigureAwait(false);
+        await store.Change(batch, item => store.CompareAndSet(item.Key, item.Context, null), cancel);
 
-        async Task Swap() => isDone = await store.Execute(swap).ConfigureAwait(false) is Stored;
+        async Task Swap() => isDone = await store.Execute(swap) is Stored;
     }
 
     private async Task<bool> IsStillDeleted(DeletedTable table) =>
-        await store.Read(TableType.DeletedKey(table.Id)).ConfigureAwait(false) is not null
-        && !(await catalog.ListKeptIds().ConfigureAwait(false)).Contains(table.Id);
+        await store.Read(TableType.DeletedKey(table.Id)) is not null
+        && !(await catalog.ListKeptIds()).Contains(table.Id);
 
     private readonly record struct Target(Key Key, long Version, ReadOnlyMemory<byte> Context, int Bytes);
 }

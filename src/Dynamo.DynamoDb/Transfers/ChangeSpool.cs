@@ -30,7 +30,7 @@ internal sealed class ChangeSpool(TransferAttempt attempt, TableDefinition backu
     {
         var (images, time) = (new Dictionary<char, Item?>(), 0L);
         ExportedItem? last = null;
-        await foreach (var row in rows.ConfigureAwait(false))
+        await foreach (var row in rows)
         {
             if (last is not null && !ItemOf(last.Last).SequenceEqual(ItemOf(row.Last)))
             {
@@ -57,28 +57,28 @@ internal sealed class ChangeSpool(TransferAttempt attempt, TableDefinition backu
     /// <summary>Writes the rows, and releases the table's log.</summary>
     public async Task Fill()
     {
-        if (attempt.Record.Changes?.Shard != Job.From!.After.Length) await WriteRows().ConfigureAwait(false);
-        await Service.Catalog.TryChange(backup, static filled => filled with { Filling = null }).ConfigureAwait(false);
-        await CopySource.Release(Service.Catalog, Job).ConfigureAwait(false);
+        if (attempt.Record.Changes?.Shard != Job.From!.After.Length) await WriteRows();
+        await Service.Catalog.TryChange(backup, static filled => filled with { Filling = null });
+        await CopySource.Release(Service.Catalog, Job);
     }
 
     private async Task WriteRows()
     {
-        var (source, since) = (await ReadSource().ConfigureAwait(false), attempt.Record.Since!);
+        var (source, since) = (await ReadSource(), attempt.Record.Since!);
         var (start, end) = (UndoOf(source, since), UndoOf(source, Job));
         var cursor = attempt.Record.Changes ?? new ChangeCursor(
-            await start.FindCuts().ConfigureAwait(false), await end.FindCuts().ConfigureAwait(false), 0, 0);
+            await start.FindCuts(), await end.FindCuts(), 0, 0);
 
         // All attempts must select the same changes.
-        await Flush(cursor).ConfigureAwait(false);
-        var isUndoneAtStart = await start.Select(cursor.StartCuts).ConfigureAwait(false);
-        var isUndoneAtEnd = await end.Select(cursor.EndCuts).ConfigureAwait(false);
+        await Flush(cursor);
+        var isUndoneAtStart = await start.Select(cursor.StartCuts);
+        var isUndoneAtEnd = await end.Select(cursor.EndCuts);
         for (; cursor.Shard < cursor.EndCuts.Length; cursor = cursor with { Shard = cursor.Shard + 1, Page = 0 })
         {
             var shard = cursor.Shard;
             var first = Math.Max(cursor.Page, Math.Min(since.From!.Before[shard].Page, Job.From!.Before[shard].Page));
             var pages = end.Read(shard, first, Math.Max(cursor.StartCuts[shard], cursor.EndCuts[shard]));
-            await foreach (var (number, page) in pages.ConfigureAwait(false))
+            await foreach (var (number, page) in pages)
             {
                 foreach (var (index, entry) in page.Entries.Index().Where(static it => it.Item.Change.HasImages))
                 {
@@ -87,19 +87,19 @@ internal sealed class ChangeSpool(TransferAttempt attempt, TableDefinition backu
                 }
 
                 if (_bytes >= MaxBufferedBytes || _rows.Count >= 4 * Service.Store.Limits.SmallTableItems)
-                    await Flush(cursor with { Page = number + 1 }).ConfigureAwait(false);
+                    await Flush(cursor with { Page = number + 1 });
             }
         }
 
-        await ReadSource().ConfigureAwait(false);
-        await Flush(cursor).ConfigureAwait(false);
+        await ReadSource();
+        await Flush(cursor);
     }
 
     private LogUndo UndoOf(TableDefinition source, CopyJob job) =>
-        new(Service.Histories.LogOf(source), source, job, attempt.Persist, attempt.EndPage);
+        new(Service.Histories.LogOf(source), source, job, attempt.Retry, attempt.EndPage);
 
     private async Task<TableDefinition> ReadSource() =>
-        await attempt.Persist(() => CopySource.Find(Service.Catalog, Job)).ConfigureAwait(false) is { } source
+        await attempt.Retry(() => CopySource.Find(Service.Catalog, Job)) is { } source
         && source.Holds.Any(hold => hold.Id == Job.Id)
         && (source.History?.Log, source.History?.Epoch) == (Job.From!.Log, Job.From.Epoch)
             ? source
@@ -124,12 +124,12 @@ internal sealed class ChangeSpool(TransferAttempt attempt, TableDefinition backu
 
     private async Task Flush(ChangeCursor reached)
     {
-        var writer = new ItemBatches(Service.Store, backup with { Indexes = [], TimeToLive = null }, attempt.Persist);
+        var writer = new ItemBatches(Service.Store, backup with { Indexes = [], TimeToLive = null }, attempt.Retry);
         foreach (var ((item, role), (position, image)) in _rows)
             writer.Add(Key.OfSorted(TableType.Name, backup.Id, item, $"{role} {position}"), image);
-        await attempt.Flush(writer).ConfigureAwait(false);
+        await attempt.Flush(writer);
         _rows.Clear();
         _bytes = 0;
-        await attempt.Save(attempt.Record with { Changes = reached }).ConfigureAwait(false);
+        await attempt.Save(attempt.Record with { Changes = reached });
     }
 }

@@ -41,7 +41,7 @@ internal sealed class ExportRun
 
     private TransferRecord Record => _attempt.Record;
 
-    private SweepStore Store => _attempt.Service.Store;
+    private TableStore Store => _attempt.Service.Store;
 
     /// <summary>Returns the key of a file in an export's directory, relative to the requested prefix.</summary>
     public static string KeyOf(TransferRecord export, string name) => $"{Root}/{export.Id}/{name}";
@@ -52,21 +52,21 @@ internal sealed class ExportRun
         // The table is copied only once the storage has responded, so that an outage cannot fill the disks.
         if (Record.FileList is null)
         {
-            await Put(ExportManifest.StartedName, default).ConfigureAwait(false);
-            await _attempt.Save(Record with { FileList = ExportManifest.DataName }).ConfigureAwait(false);
+            await Put(ExportManifest.StartedName, default);
+            await _attempt.Save(Record with { FileList = ExportManifest.DataName });
         }
 
         if (_backup.Filling is not null && Record.Since is null)
         {
-            await StartCopy().ConfigureAwait(false);
+            await StartCopy();
             return null;
         }
 
-        if (_backup.Filling is not null) await new ChangeSpool(_attempt, _backup).Fill().ConfigureAwait(false);
-        while (Record.After is not null) await WriteDataFile().ConfigureAwait(false);
+        if (_backup.Filling is not null) await new ChangeSpool(_attempt, _backup).Fill();
+        while (Record.After is not null) await WriteDataFile();
         if (Record.Since is null && Record.Processed != _backup.Archived!.ItemCount)
             throw new TaskAbandonedException($"it has read {Record.Processed} of {_backup.Archived.ItemCount} items");
-        await WriteManifests().ConfigureAwait(false);
+        await WriteManifests();
         return TransferResult.Completed;
     }
 
@@ -76,18 +76,17 @@ internal sealed class ExportRun
     private async Task StartCopy()
     {
         // The time that the copy takes does not count as a failure, even if another node lacks the settings.
-        if (Record.FailingSince is not null) await _attempt.Save(Record).ConfigureAwait(false);
+        if (Record.FailingSince is not null) await _attempt.Save(Record);
         if (!_backup.Transfer!.Fills) return;
         await _attempt.Service.Catalog.TryChange(_backup, static current =>
-            current.Transfer is { } mark ? current with { Transfer = mark with { Fills = false } } : current)
-            .ConfigureAwait(false);
+            current.Transfer is { } mark ? current with { Transfer = mark with { Fills = false } } : current);
         _attempt.Service.Jobs.Wake();
     }
 
     private async Task WriteDataFile()
     {
         using var content = new MemoryStream();
-        var next = await Compress(content).ConfigureAwait(false);
+        var next = await Compress(content);
 
         // An export without items has one empty file, so that it can be imported too.
         if (next.Items > Record.Items || next is { After: null, Files: 0 })
@@ -101,16 +100,14 @@ internal sealed class ExportRun
                 ExportManifest.ChecksumOf(content));
 
             // An attempt that was paused may have read a backup that is being purged, and must not replace a good file.
-            await _attempt.ReadTarget().ConfigureAwait(false);
-            await _objects.Put(key, content.GetBuffer().AsMemory(0, (int)content.Length), _attempt.Cancel)
-                .ConfigureAwait(false);
-            await _attempt.Store.WriteFiles(Record, Record.Files, [file]).ConfigureAwait(false);
+            await _attempt.ReadTarget();
+            await _objects.Put(key, content.GetBuffer().AsMemory(0, (int)content.Length), _attempt.Cancel);
+            await _attempt.Store.WriteFiles(Record, Record.Files, [file]);
             next = next with { Files = Record.Files + 1 };
         }
 
         if (next.After is null) next = next with { WrittenAt = Store.Time.GetUtcNow() };
-        await _attempt.Save(next, next.After is null ? 1 : (double)next.Partition / Store.Node.Ring.PartitionCount)
-            .ConfigureAwait(false);
+        await _attempt.Save(next, next.After is null ? 1 : (double)next.Partition / Store.Node.Ring.PartitionCount);
     }
 
     // Returns the progress after the next file.
@@ -120,7 +117,7 @@ internal sealed class ExportRun
         using var writer = new JsonItemWriter(gzip);
         var (next, count) = (Record with { After = null }, 0L);
         var rows = Scan(new ScanCursor(new PartitionId(Record.Partition), Record.After));
-        await foreach (var item in (Record.Since is null ? rows : ChangeSpool.Merge(rows)).ConfigureAwait(false))
+        await foreach (var item in (Record.Since is null ? rows : ChangeSpool.Merge(rows)))
         {
             Write(writer, item);
             if (++count < SmallTablesPerFile * Store.Limits.SmallTableItems && writer.Bytes < MaxFileBytes) continue;
@@ -149,19 +146,19 @@ internal sealed class ExportRun
     {
         while (next is { } from)
         {
-            var page = await _attempt.Persist(() => Store.Scan(_backup.Bucket, from)).ConfigureAwait(false);
+            var page = await _attempt.Retry(() => Store.Scan(_backup.Bucket, from));
             foreach (var (key, found) in page.Items) yield return new ExportedItem(key, StoredItem.Of(found)?.Item);
-            await _attempt.EndPage().ConfigureAwait(false);
+            await _attempt.EndPage();
             next = page.Next;
         }
     }
 
     private async Task WriteManifests()
     {
-        var files = await _attempt.Store.ReadFiles<ExportedFile>(Record).ConfigureAwait(false);
+        var files = await _attempt.Store.ReadFiles<ExportedFile>(Record);
 
         // This proves that the list was read before any cleanup. Every attempt writes the same manifests.
-        await _attempt.ReadTarget().ConfigureAwait(false);
+        await _attempt.ReadTarget();
         var summary = ExportManifest.Summary(
             _backup.Arn, Record.TableId, Record.Id, Record.StartedAt, Record.WrittenAt!.Value, files);
         summary["s3Bucket"] = Record.Location.Bucket;
@@ -184,9 +181,9 @@ internal sealed class ExportRun
         {
             summary["exportTime"] = ExportManifest.Format(Record.Until);
             var definition = _backup.WithoutHistory().WithId(Record.TableId) with { Transfer = null };
-            await Put(ExportManifest.DefinitionName, TableCodec.Encode(definition).Body).ConfigureAwait(false);
+            await Put(ExportManifest.DefinitionName, TableCodec.Encode(definition).Body);
         }
 
-        foreach (var (name, text) in ExportManifest.Of(summary, files)) await Put(name, text).ConfigureAwait(false);
+        foreach (var (name, text) in ExportManifest.Of(summary, files)) await Put(name, text);
     }
 }

@@ -26,7 +26,7 @@ internal sealed class ImportRun
         _reached = attempt.Record;
         _request = new ImportRequest(_reached.ReadRequest());
         _objects = attempt.Open(new S3Headers(_request.Source.Owner));
-        _items = new ItemBatches(attempt.Service.Store, table, attempt.Persist);
+        _items = new ItemBatches(attempt.Service.Store, table, attempt.Retry);
         _savedAt = Time.GetTimestamp();
     }
 
@@ -34,14 +34,13 @@ internal sealed class ImportRun
 
     public async Task<TransferResult> Run()
     {
-        if (_reached.FileList is null && await PinObjects().ConfigureAwait(false) is { } failure) return failure;
-        var objects = await _attempt.Store.ReadFiles<StoredObject>(_reached).ConfigureAwait(false);
+        if (_reached.FileList is null && await PinObjects() is { } failure) return failure;
+        var objects = await _attempt.Store.ReadFiles<StoredObject>(_reached);
 #pragma warning disable RS0030 // The readers block while they wait for data, so they need a thread of their own.
         await Task.Factory.StartNew(
-            () => Load(objects), _attempt.Cancel, TaskCreationOptions.LongRunning, TaskScheduler.Default)
-            .ConfigureAwait(false);
+            () => Load(objects), _attempt.Cancel, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 #pragma warning restore RS0030
-        await Save(fraction: 1).ConfigureAwait(false);
+        await Save(fraction: 1);
         if (_reached.Errors is []) return TransferResult.Completed;
         var message = $"The files have {FileMessages.Count(_reached.Processed - _reached.Items, "error")}. "
             + (_reached.Items > 0 ? "The table has the valid items." : "No item is valid, so there is no table.")
@@ -53,21 +52,20 @@ internal sealed class ImportRun
     private async Task<TransferResult?> PinObjects()
     {
         var prefix = _request.Source.Prefix[_reached.Location.Path.Length..].TrimStart('/');
-        var objects = await _objects.List(prefix, _attempt.Cancel).Take(MaxObjects + 1).ToListAsync(_attempt.Cancel)
-            .ConfigureAwait(false);
+        var objects = await _objects.List(prefix, _attempt.Cancel).Take(MaxObjects + 1).ToListAsync(_attempt.Cancel);
         if (objects.Count == 0)
             return TransferResult.Failed("S3NoSuchKey", $"No object starts with {_objects.Location}/{prefix}.");
         if (objects.Count > MaxObjects)
             return TransferResult.Failed("LimitExceeded", $"An import can have at most {MaxObjects} objects.");
         foreach (var listed in objects) ObjectStoreException.RequireKey(listed.Key);
-        if (await FindUnfinishedExport(objects).ConfigureAwait(false) is { } export)
+        if (await FindUnfinishedExport(objects) is { } export)
             return TransferResult.Failed(
                 "S3NoSuchKey",
                 $"{_objects.Location}/{export}{ExportManifest.SummaryName} is missing, so that export is incomplete.");
         _reached = _reached with { FileList = TableRuntime.NewId() };
         foreach (var (part, listed) in objects.Chunk(ObjectsPerRow).Index())
-            await _attempt.Store.WriteFiles(_reached, part, listed).ConfigureAwait(false);
-        await Save(fraction: 0).ConfigureAwait(false);
+            await _attempt.Store.WriteFiles(_reached, part, listed);
+        await Save(fraction: 0);
         return null;
     }
 
@@ -79,8 +77,8 @@ internal sealed class ImportRun
                       where end >= 0
                       select listed.Key[..end];
         foreach (var export in exports.Distinct())
-            if (await Exists(export + ExportManifest.StartedName).ConfigureAwait(false)
-                && !await Exists(export + ExportManifest.SummaryName).ConfigureAwait(false)) return export;
+            if (await Exists(export + ExportManifest.StartedName)
+                && !await Exists(export + ExportManifest.SummaryName)) return export;
         return null;
 
         ValueTask<bool> Exists(string key) => _objects.List(key, _attempt.Cancel).AnyAsync(_attempt.Cancel);
@@ -154,7 +152,7 @@ internal sealed class ImportRun
 
     private async Task Save(double fraction)
     {
-        await _attempt.Flush(_items).ConfigureAwait(false);
-        await _attempt.Save(_reached, fraction).ConfigureAwait(false);
+        await _attempt.Flush(_items);
+        await _attempt.Save(_reached, fraction);
     }
 }

@@ -40,11 +40,11 @@ internal sealed class ObjectReader(IObjectStore store, StoredObject listed, Time
         {
             try
             {
-                return await store.GetRange(listed, _fetched, count, cancel).ConfigureAwait(false);
+                return await store.GetRange(listed, _fetched, count, cancel);
             }
             catch (ObjectStoreException error) when (error.Fault == ObjectFault.Unavailable && retries < MaxRetries)
             {
-                await Task.Delay(TimeSpan.FromSeconds(1 << retries), time, cancel).ConfigureAwait(false);
+                await Task.Delay(TimeSpan.FromSeconds(1 << retries), time, cancel);
             }
         }
     }

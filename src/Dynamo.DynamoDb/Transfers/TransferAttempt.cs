@@ -5,7 +5,7 @@ internal sealed class TransferAttempt(DynamoDbService service, TransferRecord re
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(250);
 
-    private readonly SweepPace _pace = new(service.Store, SweepPace.Prompt);
+    private readonly JobPace _pace = new(service.Store, JobPace.Prompt);
 
     public DynamoDbService Service => service;
 
@@ -23,16 +23,16 @@ internal sealed class TransferAttempt(DynamoDbService service, TransferRecord re
 
     /// <summary>Returns the imported table or the hidden backup, or null if it has been deleted.</summary>
     public async Task<TableDefinition?> FindTarget() =>
-        await service.Catalog.Read(TransferRecord.TargetOf(Record.Name, Record.Table)).ConfigureAwait(false)
+        await service.Catalog.Read(TransferRecord.TargetOf(Record.Name, Record.Table))
             is { IsDeleting: false, KeepsItems: true } target && target.Transfer?.Name == Record.Name
             ? target
             : null;
 
     /// <summary>Returns the target, which still has everything that was written to it.</summary>
     /// <exception cref="TaskAbandonedException">It does not.</exception>
-    public Task<TableDefinition> ReadTarget() => Persist(async () =>
-        await FindTarget().ConfigureAwait(false) is { } target
-        && await service.Histories.ReadGeneration(target).ConfigureAwait(false) == Record.Generation
+    public Task<TableDefinition> ReadTarget() => Retry(async () =>
+        await FindTarget() is { } target
+        && await service.Histories.ReadGeneration(target) == Record.Generation
             ? target
             : throw Abandoned());
 
@@ -44,9 +44,9 @@ internal sealed class TransferAttempt(DynamoDbService service, TransferRecord re
     /// <param name="fraction">The finished share, for the status, or null if it is unknown.</param>
     public async Task Save(TransferRecord reached, double? fraction = null)
     {
-        await ReadTarget().ConfigureAwait(false);
+        await ReadTarget();
         Record =
-            await Store.Write(reached with { Context = Record.Context, FailingSince = null }).ConfigureAwait(false);
+            await Store.Write(reached with { Context = Record.Context, FailingSince = null });
         await Store.Report(Record.Name, new ReportedProgress(Record.Processed, fraction))
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
@@ -59,17 +59,17 @@ internal sealed class TransferAttempt(DynamoDbService service, TransferRecord re
     public Task EndPage() => _pace.EndPage(cancel);
 
     /// <summary>Retries a step while a node restarts, because a new attempt would read its file again.</summary>
-    public async Task<T> Persist<T>(Func<Task<T>> step)
+    public async Task<T> Retry<T>(Func<Task<T>> step)
     {
         for (var startedAt = service.Time.GetTimestamp(); ;)
         {
             try
             {
-                return await step().ConfigureAwait(false);
+                return await step();
             }
-            catch (ApiException) when (service.Time.GetElapsedTime(startedAt) < SweepClaim.Lifetime)
+            catch (ApiException) when (service.Time.GetElapsedTime(startedAt) < JobClaim.Lifetime)
             {
-                await Task.Delay(RetryDelay, service.Time, cancel).ConfigureAwait(false);
+                await Task.Delay(RetryDelay, service.Time, cancel);
             }
         }
     }

@@ -20,15 +20,14 @@ internal sealed class TransferCreation(ApiCall call, string kind)
     {
         var (creation, request) = (new TransferCreation(call, TransferRecord.Export), new ExportRequest(call.Request));
         request.Destination.Authorize(call, request.Table);
-        await creation.Run("ExportConflictException", () => creation.Export(request)).ConfigureAwait(false);
+        await creation.Run("ExportConflictException", () => creation.Export(request));
     }
 
     public static async Task ImportTable(ApiCall call)
     {
         var (creation, request) = (new TransferCreation(call, TransferRecord.Import), new ImportRequest(call.Request));
         var allowed = request.Source.Authorize(call, request.Table.Name);
-        await creation.Run("ImportConflictException", () => creation.Import(request.Table, allowed))
-            .ConfigureAwait(false);
+        await creation.Run("ImportConflictException", () => creation.Import(request.Table, allowed));
     }
 
     private async Task Run(string conflict, Func<Task<TransferRecord>> create)
@@ -38,17 +37,17 @@ internal sealed class TransferCreation(ApiCall call, string kind)
                 $"Exports and imports need protocol level {TransferMark.Level}. Finish the upgrade of all members.");
         if (call.Request.Json.GetRawText().Length > MaxRequestLength)
             throw ApiException.Validation($"The request must have at most {MaxRequestLength} characters.");
-        var record = await FindEarlier().ConfigureAwait(false);
+        var record = await FindEarlier();
         try
         {
-            record ??= (await _store.ListRunning().ConfigureAwait(false)).Count < MaxRunning
-                ? await create().ConfigureAwait(false)
+            record ??= (await _store.ListRunning()).Count < MaxRunning
+                ? await create()
                 : throw ApiException.LimitExceeded($"{MaxRunning} exports and imports are running. Wait for one.");
         }
         catch (ApiException)
         {
             // An SDK's retry can overlap its first attempt.
-            if ((record = await FindEarlier().ConfigureAwait(false)) is null) throw;
+            if ((record = await FindEarlier()) is null) throw;
         }
 
         if (!JsonElement.DeepEquals(record.ReadRequest().Json, call.Request.Json))
@@ -58,7 +57,7 @@ internal sealed class TransferCreation(ApiCall call, string kind)
     }
 
     private async Task<TransferRecord?> FindEarlier() =>
-        _token is null ? null : await _store.Find(kind, _token).ConfigureAwait(false);
+        _token is null ? null : await _store.Find(kind, _token);
 
     private TransferRecord NewRecord(TableDefinition table, ObjectLocation location, long generation) => new(
         kind, ArchiveEntry.IdOf(call.Time.GetUtcNow(), TableRuntime.NewId()), table.Name, table.Id,
@@ -67,38 +66,38 @@ internal sealed class TransferCreation(ApiCall call, string kind)
     // Bulk writes bypass the change log, so the table gets no history until it has its items.
     private async Task<TransferRecord> Import(TableDefinition table, ObjectLocation allowed)
     {
-        await TableOperations.CreateType(call).ConfigureAwait(false);
-        if (await call.Catalog.Read(table.Name).ConfigureAwait(false) is { } existing)
+        await TableOperations.CreateType(call);
+        if (await call.Catalog.Read(table.Name) is { } existing)
             throw existing.IsDeleting
                 ? ApiException.Unavailable($"The table {table.Name} is still being deleted. Repeat the request.")
                 : ApiException.ResourceInUse($"Table already exists: {table.Name}");
-        var record = NewRecord(table, allowed, await Histories.ReadGeneration(table).ConfigureAwait(false));
+        var record = NewRecord(table, allowed, await Histories.ReadGeneration(table));
         var target = new IndexConversion(call.Service).WithoutUnneededSteps(table) with
         {
             CreatedAt = record.StartedAt,
-            IndexedIn = await call.Catalog.Losses.TryGetGeneration().ConfigureAwait(false),
+            IndexedIn = await call.Catalog.Losses.TryGetGeneration(),
             Filling = new CopyJob(record.Name, table.Name, table.Id, record.StartedAt),
             Transfer = new TransferMark(record.Name, Fills: true),
         };
-        await _store.Create(record, target, _token).ConfigureAwait(false);
+        await _store.Create(record, target, _token);
         return record;
     }
 
     private async Task<TransferRecord> Export(ExportRequest request)
     {
-        var table = await BackupOperations.ReadTable(call, request.Table).ConfigureAwait(false);
+        var table = await BackupOperations.ReadTable(call, request.Table);
         request.FilterFor(table);
-        if (request.From is null) await RequireDiskSpace(table).ConfigureAwait(false);
-        var until = await ChooseTime(table, request).ConfigureAwait(false);
+        if (request.From is null) await RequireDiskSpace(table);
+        var until = await ChooseTime(table, request);
         TransferRecord? record = null;
         await CopySource.Hold(call, table, async (held, jobId) =>
         {
-            var job = await CopySource.At(call, held, jobId, until).ConfigureAwait(false);
+            var job = await CopySource.At(call, held, jobId, until);
             record = NewRecord(held, request.Destination.Location, job.Generation) with
             {
                 Until = until,
                 Since = request.From is { } from
-                    ? await CopySource.At(call, held, jobId, from).ConfigureAwait(false)
+                    ? await CopySource.At(call, held, jobId, from)
                     : null,
             };
             var backup = held.WithoutHistory().WithId(TableRuntime.NewId()) with
@@ -107,16 +106,16 @@ internal sealed class TransferCreation(ApiCall call, string kind)
                 Filling = job,
                 Transfer = new TransferMark(record.Name, Fills: true),
             };
-            await _store.Create(record, backup, _token).ConfigureAwait(false);
+            await _store.Create(record, backup, _token);
             return backup;
-        }).ConfigureAwait(false);
+        });
         return record!;
     }
 
     // The factor allows for the overhead of rows, and for the age of the statistics.
     private async Task RequireDiskSpace(TableDefinition table)
     {
-        var size = (await call.Store.TryReadStatistics(table).ConfigureAwait(false))?.SizeBytes ?? 0;
+        var size = (await call.Store.TryReadStatistics(table))?.SizeBytes ?? 0;
         var needed = (long)(2 * size * Math.Min(1, (double)TableType.Properties.NVal / call.Node.Ring.Nodes.Length));
         if (call.Service.FreeDiskBytes() is { } free && free < needed)
             throw ApiException.LimitExceeded(
@@ -131,13 +130,12 @@ internal sealed class TransferCreation(ApiCall call, string kind)
             throw new ApiException(
                 "PointInTimeRecoveryUnavailableException",
                 $"Point in time recovery is not enabled for table '{read.Name}'");
-        var table = await Histories.Complete(await Histories.Renew(read).ConfigureAwait(false), CancellationToken.None)
-            .ConfigureAwait(false);
+        var table = await Histories.Complete(await Histories.Renew(read), CancellationToken.None);
         if (table?.History?.CompleteAt is null) throw CopySource.Changed(read);
         var log = Histories.LogOf(table);
         var reading =
             request.Until is null ? RecoveryWindow.Extend(log, table, call.Time) : RecoveryWindow.Read(log, table);
-        var window = await reading.ConfigureAwait(false) ?? throw CopySource.Changed(read);
+        var window = await reading ?? throw CopySource.Changed(read);
         var until = request.Until ?? window.Latest;
         if (!window.Contains(until) || !window.Contains(request.From ?? until) || request.From >= until)
             throw new ApiException(
@@ -147,9 +145,9 @@ internal sealed class TransferCreation(ApiCall call, string kind)
                 + $"{ExportManifest.Format(until)}.");
 
         // A write between now and that time would be missing from both this export and the next.
-        var ahead = until - TableLog.TimeOf(await log.ReadExtent().ConfigureAwait(false));
+        var ahead = until - TableLog.TimeOf(await log.ReadExtent());
         if (ahead > TimeSpan.Zero)
-            await Task.Delay(ahead < MaxAhead ? ahead : MaxAhead, call.Time).ConfigureAwait(false);
+            await Task.Delay(ahead < MaxAhead ? ahead : MaxAhead, call.Time);
         return until;
     }
 }

@@ -12,10 +12,10 @@ internal sealed class TransferJob(DynamoDbService service) : Job("An export or i
     // A deleted table leaves only its task, and an accepted loss can leave only a definition.
     public override async ValueTask<IEnumerable<JobStep>?> Due(JobPoll poll)
     {
-        var marked = (await poll.WithArchive().ConfigureAwait(false))
+        var marked = (await poll.WithArchive())
             .Where(static table => table is { Transfer: not null, KeepsItems: true })
             .Select(static table => (table.Transfer!.Name, Table: table.Name));
-        var running = service.Objects.S3 is null ? [] : await _store.ListRunning().ConfigureAwait(false);
+        var running = service.Objects.S3 is null ? [] : await _store.ListRunning();
         return marked.Union(running.Select(static task => (Name: task.Subject, task.Table))).Select(due => JobStep.Of(
             due.Name.Split(' ')[0], TransferStore.TaskIdOf(due.Name), due.Table,
             () => Run(due.Name, due.Table, poll.Cancel)));
@@ -23,19 +23,19 @@ internal sealed class TransferJob(DynamoDbService service) : Job("An export or i
 
     /// <summary>Continues a transfer as far as possible, unless another node has claimed it.</summary>
     public Task Run(string name, string table, CancellationToken cancel) =>
-        SweepClaim.Run(service.Store, SweepStore.ClaimKey("transfer", name), async claim =>
+        JobClaim.Run(service.Store, TableStore.ClaimKey("transfer", name), async claim =>
         {
             // A slow upload can outlast the claim. If that is lost anyway, the record's version stops this attempt.
             var work = Continue(name, TransferRecord.TargetOf(name, table), cancel);
             while (!work.IsCompleted)
             {
-                await work.WaitAsync(SweepClaim.Lifetime / 6, service.Time, CancellationToken.None)
+                await work.WaitAsync(JobClaim.Lifetime / 6, service.Time, CancellationToken.None)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 if (!work.IsCompleted)
                     await ((Task)claim.Renew()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 
-            await work.ConfigureAwait(false);
+            await work;
         });
 
     private static string CodeOf(ObjectFault fault) => fault switch
@@ -48,13 +48,13 @@ internal sealed class TransferJob(DynamoDbService service) : Job("An export or i
 
     private async Task Continue(string name, Key key, CancellationToken cancel)
     {
-        var record = await _store.Read(name).ConfigureAwait(false);
+        var record = await _store.Read(name);
         if (record is { Result: null })
         {
             // The new version stops the writes of every earlier attempt, and storing the result stops this one's.
-            var attempt = new TransferAttempt(service, await _store.Write(record).ConfigureAwait(false), cancel);
-            if (await Attempt(attempt).ConfigureAwait(false) is not { } result) return;
-            record = await _store.Write(attempt.Record with { Result = result }).ConfigureAwait(false);
+            var attempt = new TransferAttempt(service, await _store.Write(record), cancel);
+            if (await Attempt(attempt) is not { } result) return;
+            record = await _store.Write(attempt.Record with { Result = result });
 
             // The errors of items quote their values, which do not belong in a log.
             if (result.Code is { } code)
@@ -63,11 +63,11 @@ internal sealed class TransferJob(DynamoDbService service) : Job("An export or i
         }
 
         // An incremental export may have crashed between collecting its changes and releasing their source.
-        if (record?.Since is { } source) await CopySource.Release(service.Catalog, source).ConfigureAwait(false);
-        await Release(name, key, keepsTable: record?.Result!.KeepsTable == true).ConfigureAwait(false);
+        if (record?.Since is { } source) await CopySource.Release(service.Catalog, source);
+        await Release(name, key, keepsTable: record?.Result!.KeepsTable == true);
         if (record is { EndedAt: null })
-            await _store.Write(record with { EndedAt = service.Time.GetUtcNow() }).ConfigureAwait(false);
-        await _store.End(name, cancel).ConfigureAwait(false);
+            await _store.Write(record with { EndedAt = service.Time.GetUtcNow() });
+        await _store.End(name, cancel);
         service.Jobs.Wake();
     }
 
@@ -77,10 +77,10 @@ internal sealed class TransferJob(DynamoDbService service) : Job("An export or i
         var isImport = attempt.Record.Kind == TransferRecord.Import;
         try
         {
-            var target = await attempt.ReadTarget().ConfigureAwait(false);
+            var target = await attempt.ReadTarget();
             return isImport
-                ? await new ImportRun(attempt, target).Run().ConfigureAwait(false)
-                : await new ExportRun(attempt, target).Run().ConfigureAwait(false);
+                ? await new ImportRun(attempt, target).Run()
+                : await new ExportRun(attempt, target).Run();
         }
         catch (ObjectStoreException error)
         {
@@ -92,12 +92,12 @@ internal sealed class TransferJob(DynamoDbService service) : Job("An export or i
                 || (error.Fault != ObjectFault.Unavailable && attempt.Record.FileList is null);
             if (isFinal || now - since >= GiveUpAfter)
                 return TransferResult.Failed(CodeOf(error.Fault), error.Message);
-            await _store.Write(attempt.Record with { FailingSince = since }).ConfigureAwait(false);
+            await _store.Write(attempt.Record with { FailingSince = since });
             throw;
         }
         catch (Exception error) when (error is TaskAbandonedException or InvalidDataException)
         {
-            return isImport && await attempt.FindTarget().ConfigureAwait(false) is null
+            return isImport && await attempt.FindTarget() is null
                 ? new TransferResult("CANCELLED")
                 : TransferResult.Failed(InternalError, error.Message);
         }
@@ -106,12 +106,12 @@ internal sealed class TransferJob(DynamoDbService service) : Job("An export or i
     private async Task Release(string name, Key key, bool keepsTable)
     {
         // A copy that starts again changes the backup's id, and the change is then repeated.
-        while (await service.Catalog.Read(key).ConfigureAwait(false) is { IsDeleting: false } target
+        while (await service.Catalog.Read(key) is { IsDeleting: false } target
             && target.Transfer?.Name == name)
         {
             // The export has ended, so nothing needs its hold. Once the job is removed, a retry could not find it.
             if (target is { Archived: not null, Filling: { } job })
-                await CopySource.Release(service.Catalog, job).ConfigureAwait(false);
+                await CopySource.Release(service.Catalog, job);
             await service.Catalog.TryChange(target, current => current switch
             {
                 { Transfer: null } or { IsDeleting: true } => current,
@@ -119,7 +119,7 @@ internal sealed class TransferJob(DynamoDbService service) : Job("An export or i
                     current with { Archived = entry with { IsDiscarded = true }, Filling = null, Transfer = null },
                 _ when keepsTable => current with { Filling = null, Transfer = null },
                 _ => current with { IsDeleting = true },
-            }).ConfigureAwait(false);
+            });
         }
     }
 }

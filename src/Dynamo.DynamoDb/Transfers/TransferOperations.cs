@@ -26,7 +26,7 @@ internal static class TransferOperations
         call.Request.ThrowIfInvalid();
 
         // The permission was checked for the table in the ARN, which need not be the record's.
-        var record = await new TransferStore(call.Store).Read($"{kind} {id}").ConfigureAwait(false);
+        var record = await new TransferStore(call.Store).Read($"{kind} {id}");
         if (record?.Table != table) throw new ApiException($"{noun}NotFoundException", $"{noun} not found: {arn}");
         new TransferDescription(call, record).Write();
     }
@@ -42,7 +42,7 @@ internal static class TransferOperations
         var before = token is null ? null : Encoding.ASCII.GetString(Convert.FromHexString(token)).TrimEnd();
         var records = await new TransferStore(call.Store).List(kind, before)
             .Where(found => table is null ? request.Authorization?.Allows(found.Table) != false : found.Table == table)
-            .Take(limit + 1).ToListAsync().ConfigureAwait(false);
+            .Take(limit + 1).ToListAsync();
         call.Response.WriteObjects(
             listName, records.Take(limit), record => new TransferDescription(call, record).WriteSummary());
         if (records.Count <= limit) return;

@@ -4,7 +4,7 @@ using System.Text;
 namespace Dynamo.DynamoDb;
 
 /// <summary>The records of transfers, their client tokens, their lists of files, and their tasks.</summary>
-internal sealed class TransferStore(SweepStore store)
+internal sealed class TransferStore(TableStore store)
 {
     private const string Records = "transfers", TaskPrefix = "transfer ";
     private const int PageSize = 100;
@@ -15,17 +15,17 @@ internal sealed class TransferStore(SweepStore store)
     private bool MayHaveRecords => store.Node.BucketTypes.GetValueOrDefault(TableType.Name) is { IsActive: true }
         || store.Node.MayLackType(TableType.Name);
 
-    public static Key KeyOf(string name) => SweepStore.KeyOf(Records, name);
+    public static Key KeyOf(string name) => TableStore.KeyOf(Records, name);
 
     public static string TaskIdOf(string name) => TaskPrefix + name;
 
     public async Task<TransferRecord?> Read(string name) =>
-        MayHaveRecords && await store.Read(KeyOf(name)).ConfigureAwait(false) is { } found ? Decode(found) : null;
+        MayHaveRecords && await store.Read(KeyOf(name)) is { } found ? Decode(found) : null;
 
     /// <summary>Returns the transfer that a client token has started in the last eight hours, or null.</summary>
     public async Task<TransferRecord?> Find(string kind, string token) =>
-        MayHaveRecords && await store.Read(TokenKey(kind, token)).ConfigureAwait(false) is { } found
-            ? await Read(SweepJson.Decode<string>(found)).ConfigureAwait(false)
+        MayHaveRecords && await store.Read(TokenKey(kind, token)) is { } found
+            ? await Read(StoredJson.Decode<string>(found))
             : null;
 
     /// <summary>Returns the transfers of a kind, newest first, optionally only those before an id.</summary>
@@ -40,7 +40,7 @@ internal sealed class TransferStore(SweepStore store)
 
     /// <summary>Returns the tasks of the unfinished transfers. Each has the record's name as its subject.</summary>
     public async Task<List<TaskState>> ListRunning() => !MayHaveRecords ? []
-        : (await store.List(StoredTask.Tasks, TaskPrefix).ConfigureAwait(false))
+        : (await store.List(StoredTask.Tasks, TaskPrefix))
             .ConvertAll(static row => TaskState.Of(row.Found));
 
     /// <summary>Stores a transfer atomically with its task, its token and the definition of its target.</summary>
@@ -49,14 +49,13 @@ internal sealed class TransferStore(SweepStore store)
         var task = new TaskState(record.Kind, record.Table, record.Name) { Reported = new(0, null) };
         List<TransactionAction> actions =
         [
-            Add(KeyOf(record.Name), SweepJson.Encode(record)),
-            Add(TaskOf(record.Name).Key, SweepJson.Encode(task)),
+            Add(KeyOf(record.Name), StoredJson.Encode(record)),
+            Add(TaskOf(record.Name).Key, StoredJson.Encode(task)),
             Add(target.StoredKey, TableCodec.Encode(target)),
         ];
         if (token is not null)
-            actions.Add(Add(TokenKey(record.Kind, token), SweepJson.Encode(record.Name)) with { Ttl = TokenLifetime });
-        var outcome = await store.Execute(new CommitRequest([.. actions]) { MayWriteTables = true })
-            .ConfigureAwait(false);
+            actions.Add(Add(TokenKey(record.Kind, token), StoredJson.Encode(record.Name)) with { Ttl = TokenLifetime });
+        var outcome = await store.Execute(new CommitRequest([.. actions]) { MayWriteTables = true });
         if (outcome is Canceled) throw ApiException.Unavailable("A concurrent request has interfered. Repeat it.");
         if (outcome is not Committed) throw ApiException.From(outcome);
 
@@ -66,47 +65,46 @@ internal sealed class TransferStore(SweepStore store)
 
     /// <exception cref="TaskSupersededException">The record has changed since it was read.</exception>
     public async Task<TransferRecord> Write(TransferRecord record) => await store.CompareAndSet(
-        KeyOf(record.Name), record.Context, SweepJson.Encode(record), record.EndedAt is null ? null : RecordLifetime)
-        .ConfigureAwait(false) is { } stored
+        KeyOf(record.Name), record.Context, StoredJson.Encode(record), record.EndedAt is null ? null : RecordLifetime)
+        is { } stored
             ? record with { Context = stored.Context }
             : throw new TaskSupersededException();
 
     /// <summary>Updates the progress that the status shows.</summary>
     public async Task Report(string name, ReportedProgress progress)
     {
-        if (await TaskOf(name).Read().ConfigureAwait(false) is { } state)
-            await TaskOf(name).Write(state with { Reported = progress }).ConfigureAwait(false);
+        if (await TaskOf(name).Read() is { } state)
+            await TaskOf(name).Write(state with { Reported = progress });
     }
 
     /// <summary>Stores a part of a list of files, which can be too long for the record.</summary>
     public async Task WriteFiles<T>(TransferRecord record, int part, T[] files)
     {
-        var key = SweepStore.KeyOf(FilesOf(record.Name), $"{record.FileList} {part:D10}");
-        var old = await store.Read(key).ConfigureAwait(false);
-        _ = await store.CompareAndSet(key, old?.Context ?? default, SweepJson.Encode(files)).ConfigureAwait(false)
+        var key = TableStore.KeyOf(FilesOf(record.Name), $"{record.FileList} {part:D10}");
+        var old = await store.Read(key);
+        _ = await store.CompareAndSet(key, old?.Context ?? default, StoredJson.Encode(files))
             ?? throw new TaskSupersededException();
     }
 
     public async Task<List<T>> ReadFiles<T>(TransferRecord record) =>
-        [.. (await store.List(FilesOf(record.Name), record.FileList!).ConfigureAwait(false))
-            .SelectMany(static row => SweepJson.Decode<T[]>(row.Found))];
+        [.. (await store.List(FilesOf(record.Name), record.FileList!))
+            .SelectMany(static row => StoredJson.Decode<T[]>(row.Found))];
 
     /// <summary>Removes everything of a transfer except its record and its token, which expire.</summary>
     public async Task End(string name, CancellationToken cancel)
     {
-        var files = await store.List(FilesOf(name)).ConfigureAwait(false);
-        await store.Change(files, row => store.CompareAndSet(row.Key, row.Found.Context, null), cancel)
-            .ConfigureAwait(false);
-        await TaskOf(name).End(await TaskOf(name).Read().ConfigureAwait(false), cancel).ConfigureAwait(false);
+        var files = await store.List(FilesOf(name));
+        await store.Change(files, row => store.CompareAndSet(row.Key, row.Found.Context, null), cancel);
+        await TaskOf(name).End(await TaskOf(name).Read(), cancel);
     }
 
     private static TransferRecord Decode(Found found) =>
-        SweepJson.Decode<TransferRecord>(found) with { Context = found.Context };
+        StoredJson.Decode<TransferRecord>(found) with { Context = found.Context };
 
     private static string FilesOf(string name) => $"files-{name}";
 
     private static Key TokenKey(string kind, string token) =>
-        SweepStore.KeyOf($"{kind}-token-{Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(token)))}");
+        TableStore.KeyOf($"{kind}-token-{Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(token)))}");
 
     private StoredTask TaskOf(string name) => new(store, TaskIdOf(name));
 }

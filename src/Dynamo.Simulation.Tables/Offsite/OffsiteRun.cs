@@ -20,7 +20,7 @@ internal sealed class OffsiteRun
     private OffsiteRun(SimulationEnvironment environment, Mutant? mutant, TextWriter? output)
     {
         var random = new Prng(environment.Seed ^ 0x0FF5);
-        var limits = random.Chance(0.5) ? new SweepLimits(2 + random.Below(4), 1 + random.Below(4)) : new();
+        var limits = random.Chance(0.5) ? new JobLimits(2 + random.Below(4), 1 + random.Below(4)) : new();
         limits = limits with { OffsiteRoundEvery = TimeSpan.FromSeconds(1.5) };
         var nodes = random.Chance(0.1) ? 3 : 1;
         var spare = environment with { Seed = random.Next(), Nodes = nodes, Newcomers = 0, Faults = [] };

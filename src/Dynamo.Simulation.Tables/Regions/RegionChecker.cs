@@ -37,7 +37,7 @@ internal sealed class RegionChecker(RegionClients clients, RunJournal journal)
     private static async Task<long?> ReadIdleLength(LocalReplica local, TableDefinition table)
     {
         var markers =
-            await Candidates.Find(local.Store.Node, IndexTerms.RangeOfMarkers(table), 1000, SweepStore.Timeout);
+            await Candidates.Find(local.Store.Node, IndexTerms.RangeOfMarkers(table), 1000, TableStore.Timeout);
         foreach (var place in markers.Places)
         {
             if (await local.Store.Read(Candidates.KeyOf(table, place)) is { } found && ItemRow.Of(found).IsMarker)

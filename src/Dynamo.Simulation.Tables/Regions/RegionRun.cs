@@ -22,7 +22,7 @@ internal sealed class RegionRun
         var large = random.Below(_regions.Length);
 
         // One table with a few items would otherwise never be idle or busy.
-        var limits = new DynamoDb.SweepLimits { MinSwapItems = 2, IdleAfter = TimeSpan.FromSeconds(3) };
+        var limits = new DynamoDb.JobLimits { MinSwapItems = 2, IdleAfter = TimeSpan.FromSeconds(3) };
         if (environment.Seed % 5 is 0 or 3) limits = limits with { MinIdleCycle = TimeSpan.FromSeconds(15) };
         if (environment.Seed % 7 is 0 or 3) limits = limits with { MinSharedItems = 0 };
         foreach (var (i, name) in ((string[])["east", "west", "south"]).Index())

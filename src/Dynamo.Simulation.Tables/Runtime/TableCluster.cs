@@ -44,7 +44,7 @@ internal sealed class TableCluster
     /// <inheritdoc cref="VirtualTimeProvider.Offset"/>
     public TimeSpan ClockOffset { get; set; }
 
-    /// <inheritdoc cref="SweepLimits.RemoveMarkersEvery"/>
+    /// <inheritdoc cref="JobLimits.RemoveMarkersEvery"/>
     public TimeSpan RemoveMarkersEvery { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>The location of off-site backups for the processes that start from now on, or null.</summary>
@@ -61,7 +61,7 @@ internal sealed class TableCluster
     /// <summary>Whether each process starts its sweep.</summary>
     public bool Sweeps { get; init; } = true;
 
-    public SweepLimits Limits { get; init; } = new() { MinSwapItems = 2 };
+    public JobLimits Limits { get; init; } = new() { MinSwapItems = 2 };
 
     public long Now => Simulator.Now;
 

@@ -7,7 +7,7 @@ namespace Dynamo.DynamoDb.Tests;
 /// <summary>Restores from backups and deleted tables that have lost items.</summary>
 public sealed class BackupVerificationTests(SweptNode node) : RecoveryTest(node)
 {
-    private SweepStore Store => Node.Service.Store;
+    private TableStore Store => Node.Service.Store;
 
     [Fact]
     public async Task A_backup_counts_exactly_its_own_items()

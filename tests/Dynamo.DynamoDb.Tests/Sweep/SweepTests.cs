@@ -12,7 +12,7 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
     private static readonly long Now = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
 
     private readonly SweptNode.SkippingClock _time = new();
-    private readonly SweepStore _store, _intercepted;
+    private readonly TableStore _store, _intercepted;
     private readonly List<string> _warnings = [];
     private readonly Catalog _catalog;
     private Func<ClientRequest, Task<Outcome?>> _before = static _ => Task.FromResult<Outcome?>(null);
@@ -20,11 +20,11 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
 
     public SweepTests(SweptNode node)
     {
-        _store = new SweepStore(node.Port, _time);
-        _intercepted = new SweepStore(SweptNode.Intercept(node.Port, request => _before(request)), _time)
+        _store = new TableStore(node.Port, _time);
+        _intercepted = new TableStore(SweptNode.Intercept(node.Port, request => _before(request)), _time)
         {
             CorruptItems = new CorruptItems(_time, _warnings.Add),
-            Limits = new SweepLimits { MinSwapItems = 2 },
+            Limits = new JobLimits { MinSwapItems = 2 },
         };
         _catalog = new Catalog(node.Port, _time);
     }
@@ -58,7 +58,7 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
         var (index, hasSwapped) = (await AddIndex(), false);
         BeforeFirst(static request => request is BulkSwapRequest, () => Task.FromResult(hasSwapped = true));
 
-        await new TablePass(new SweepStore(_intercepted.Node, _time), _catalog).Run(_table, default);
+        await new TablePass(new TableStore(_intercepted.Node, _time), _catalog).Run(_table, default);
 
         Assert.Equal(usesSwaps, hasSwapped);
         Assert.Equal(items, (await Indexed(index)).Count());
@@ -196,7 +196,7 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
     public async Task A_pass_waits_for_the_claim_of_another_node_to_expire()
     {
         await AddIndex();
-        var key = SweepStore.ClaimKey(TablePass.Name, _table.Id);
+        var key = TableStore.ClaimKey(TablePass.Name, _table.Id);
         var claim = await _store.CompareAndSet(key, default, new Value());
         await Pass();
         Assert.True((await _catalog.Describe(_table.Name)).Indexes[0].IsBackfilling);
@@ -254,7 +254,7 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
         var state = await _store.ReadState(_table.Id);
         await _store.WriteState(_table.Id, state with { Interval = SweepState.MaxInterval });
         var service = new DynamoDbService(_store.Node, _time, NullLogger.Instance, DefaultLimit);
-        service.Store.Limits = new SweepLimits(SmallTableItems: 1);
+        service.Store.Limits = new JobLimits(SmallTableItems: 1);
         var generation = await service.Catalog.Losses.TryGetGeneration();
         await _catalog.TryChange(_table, table => table with { IndexedIn = generation });
 
@@ -323,7 +323,7 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
 
         Assert.Empty(await AllKeys());
         Assert.DoesNotContain(await _catalog.ListDeleted(), table => table.Id == deleted.Id);
-        Assert.Null(await _store.Read(SweepStore.StateKey(_table.Id)));
+        Assert.Null(await _store.Read(TableStore.StateKey(_table.Id)));
     }
 
     [Fact]

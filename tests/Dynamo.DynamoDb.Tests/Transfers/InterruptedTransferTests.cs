@@ -228,7 +228,7 @@ public sealed class InterruptedTransferTests : RecoveryTest, IDisposable
     // Runs an attempt in a new process, as if the claim of any earlier one had expired.
     private async Task Run(string arn, Func<ClientRequest, Task>? before = null, TimeSpan ahead = default)
     {
-        var (store, key) = (Node.Service.Store, SweepStore.ClaimKey("transfer", NameOf(arn)));
+        var (store, key) = (Node.Service.Store, TableStore.ClaimKey("transfer", NameOf(arn)));
         if (await store.Read(key) is { } claim) await store.CompareAndSet(key, claim.Context, null);
         var port = SweptNode.Intercept(_port, async request =>
         {
@@ -242,7 +242,7 @@ public sealed class InterruptedTransferTests : RecoveryTest, IDisposable
         new(port, new FastClock(ahead), NullLogger.Instance, InterceptedNode.Timeout)
         {
             Objects = new ObjectStorage(new S3Settings(new Uri(_root.FullName)), TimeProvider.System),
-            Store = { Limits = new SweepLimits(PageSize: 5, SmallTableItems: 1) },
+            Store = { Limits = new JobLimits(PageSize: 5, SmallTableItems: 1) },
         };
 
     private async Task<JsonElement> Call(string name, string members)

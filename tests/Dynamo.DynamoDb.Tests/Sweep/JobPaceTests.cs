@@ -4,7 +4,7 @@ using Microsoft.Extensions.Time.Testing;
 namespace Dynamo.DynamoDb.Tests;
 
 /// <summary>The sweep yields to clients, and runs at full speed without them.</summary>
-public sealed class SweepPaceTests
+public sealed class JobPaceTests
 {
     private readonly FakeTimeProvider _time = new();
 
@@ -13,7 +13,7 @@ public sealed class SweepPaceTests
     {
         await using var cluster = await TestCluster.StartAsync(static options => options with { Partitions = 8 });
         var key = TableType.CatalogKey(await cluster.CreateTable());
-        var store = new SweepStore(cluster.Embedded.Nodes[0].Port, _time);
+        var store = new TableStore(cluster.Embedded.Nodes[0].Port, _time);
 
         await Task.WhenAll(Enumerable.Range(0, 200).Select(_ => store.Read(key)));
         Assert.False(Pauses(store));
@@ -31,7 +31,7 @@ public sealed class SweepPaceTests
     {
         await using var cluster = await TestCluster.StartAsync(static options => options with { Partitions = 8 });
         var port = cluster.Embedded.Nodes[0].Port;
-        var (store, settings) = (new SweepStore(port, _time), NodeSettings.Standard);
+        var (store, settings) = (new TableStore(port, _time), NodeSettings.Standard);
         var admission = new TableAdmission(port, _time, settings, maxCalls: 64);
 
         Assert.False(await PausesAfterCalls(2 * settings.QueueTarget));
@@ -75,9 +75,9 @@ public sealed class SweepPaceTests
         }
     }
 
-    private bool Pauses(SweepStore store)
+    private bool Pauses(TableStore store)
     {
-        var pace = new SweepPace(store, SweepPace.Prompt);
+        var pace = new JobPace(store, JobPace.Prompt);
         _time.Advance(TimeSpan.FromMilliseconds(100));
         return !pace.EndPage(default).IsCompleted;
     }

@@ -1,9 +1,9 @@
 namespace Dynamo.DynamoDb;
 
-/// <summary>The sizes of the sweep's steps. The simulator shrinks them, so that small tables take every path.</summary>
+/// <summary>The sizes of the jobs' steps. The simulator shrinks them, so that small tables take every path.</summary>
 /// <param name="PageSize">The most items in a page.</param>
 /// <param name="SmallTableItems">The most items of a table whose tasks run on one node.</param>
-internal sealed record SweepLimits(int PageSize = 256, int SmallTableItems = 8_192)
+internal sealed record JobLimits(int PageSize = 256, int SmallTableItems = 8_192)
 {
     /// <summary>The time between two rounds of off-site backups.</summary>
     public TimeSpan OffsiteRoundEvery { get; init; } = TimeSpan.FromSeconds(20);

@@ -4,7 +4,7 @@ namespace Dynamo.DynamoDb;
 /// <remarks>A pause is proportional to the time that the page took, so the sweep slows down under load.</remarks>
 /// <param name="store">The store, which reports whether clients are active.</param>
 /// <param name="pauseRatio">The longest pause, as a multiple of the time that the page took.</param>
-internal sealed class SweepPace(SweepStore store, int pauseRatio)
+internal sealed class JobPace(TableStore store, int pauseRatio)
 {
     /// <summary>The ratio for work on one node that a user is waiting for: at least 25% of its time.</summary>
     public const int Prompt = 3;
@@ -26,7 +26,7 @@ internal sealed class SweepPace(SweepStore store, int pauseRatio)
     /// <summary>Pauses after a page. Returns whether it is time to store the progress and renew the claim.</summary>
     public async Task<bool> EndPage(CancellationToken cancel)
     {
-        await Pause(pauseRatio, cancel).ConfigureAwait(false);
+        await Pause(pauseRatio, cancel);
         if (store.Time.GetElapsedTime(_checkpointAt) < CheckpointEvery) return false;
         _checkpointAt = _pageStartedAt;
         return true;
@@ -41,7 +41,7 @@ internal sealed class SweepPace(SweepStore store, int pauseRatio)
         Worked += page;
         var needed = ratio == Routine || store.Headroom is not { } headroom ? ratio : (1 / headroom.Share) - 1;
         var pause = store.AreClientsActive ? page * Math.Min(ratio, needed) : TimeSpan.Zero;
-        await Task.Delay(pause < MaxPause ? pause : MaxPause, store.Time, cancel).ConfigureAwait(false);
+        await Task.Delay(pause < MaxPause ? pause : MaxPause, store.Time, cancel);
         _pageStartedAt = store.Time.GetTimestamp();
     }
 }

@@ -2,8 +2,8 @@ using System.Collections.Concurrent;
 
 namespace Dynamo.DynamoDb;
 
-/// <summary>The sweep's access to consistent keys. Failures throw <see cref="ApiException"/>.</summary>
-internal sealed class SweepStore(INodePort node, TimeProvider time)
+/// <summary>The table layer's access to consistent keys. Failures throw <see cref="ApiException"/>.</summary>
+internal sealed class TableStore(INodePort node, TimeProvider time)
 {
     /// <summary>The time that one request may take.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
@@ -30,7 +30,7 @@ internal sealed class SweepStore(INodePort node, TimeProvider time)
 
     public INodePort Node => node;
 
-    public SweepLimits Limits { get; set; } = new();
+    public JobLimits Limits { get; set; } = new();
 
     /// <summary>The node's spare capacity, or null to assume that active clients leave none.</summary>
     public Headroom? Headroom { get; set; }
