@@ -291,6 +291,14 @@ groups:
         annotations:
           summary: "The {{ $labels.listener }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
           runbook: docs/operations/alerts.md#alert-certificate-expiring
+      - alert: DynamoUpgradePending
+        expr: max without (instance, pod) (max_over_time(dynamo_upgrade_pending[1h])) > 0
+        for: 14d
+        labels:
+          severity: warning
+        annotations:
+          summary: "An upgrade has not been finalized for 14 days."
+          runbook: docs/operations/alerts.md#alert-upgrade-pending
       - alert: DynamoOffsiteStale
         expr: >-
           max without (instance) (dynamo_offsite_restore_point_age_seconds) > 300

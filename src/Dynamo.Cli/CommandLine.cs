@@ -128,6 +128,7 @@ internal static class CommandLine
         root.Subcommands.Add(TopCommand.Create(session));
         root.Subcommands.Add(WaitCommand.Create(session));
         root.Subcommands.Add(ClusterCommand.Create(session));
+        root.Subcommands.Add(UpgradeCommand.Create(session));
         root.Subcommands.Add(LinkCommand.Create(session));
         root.Subcommands.Add(new ReplicaCommand(session).Create());
         root.Subcommands.Add(RingCommand.Create(session));

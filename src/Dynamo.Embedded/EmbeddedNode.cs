@@ -67,7 +67,8 @@ internal sealed class EmbeddedNode : IDisposable
         if (StoreInfo.Of(store).Id is null)
             store.Enqueue([StoreInfo.Assign(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)), 0)], static _ => { });
         var entropy = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8));
-        _node = new DynamoNode(self, founding, ContextCodec.For(founding), store, options.Settings, entropy, _backup)
+        var settings = options.Settings with { FinalizesUpgrades = true };
+        _node = new DynamoNode(self, founding, ContextCodec.For(founding), store, settings, entropy, _backup)
         {
             MonotonicTime = static () => TimeProvider.System.GetElapsedTime(0),
         };
@@ -153,7 +154,7 @@ internal sealed class EmbeddedNode : IDisposable
         }
 
         // Only the coordinator ends a trace.
-        var activity = request is BucketAdminRequest ? null : Telemetry.Arrived(request);
+        var activity = request is BucketAdminRequest or FinalizeRequest ? null : Telemetry.Arrived(request);
         var arrival = new Arrival(_clock.Now, activity is not null) { HasPassedDoor = true };
         if (Post(now =>
             {

@@ -47,6 +47,7 @@ internal static class TableEnvironment
                 ReapEvery = Milliseconds(5_000, 20_000),
                 ReapAfter = Milliseconds(0, 10_000),
             },
+            FinalizesWithin = random.Chance(0.4) ? Milliseconds(10_000, 150_000) : null,
         };
 
         TimeSpan Milliseconds(int from, int to) => TimeSpan.FromMilliseconds(from + random.Below(to - from));

@@ -55,6 +55,9 @@ internal sealed partial class Simulator
 
     public ClusterGrowth Growth { get; }
 
+    /// <summary>The upgrade that is pending at the start of the run, or null.</summary>
+    public PendingUpgrade? Upgrade { get; private set; }
+
     private NodeSettings Settings => _mutant?.OnSettings(Environment.Settings) ?? Environment.Settings;
 
     public SimulatedNetwork Network { get; }
@@ -109,10 +112,16 @@ internal sealed partial class Simulator
     /// <summary>Starts every node.</summary>
     public void StartAll()
     {
+        if (Environment.FinalizesWithin is { } limit)
+        {
+            Upgrade = new PendingUpgrade(this);
+            Upgrade.Schedule(limit, new Prng(_entropy.Next()));
+        }
+
         foreach (var node in _nodes)
         {
             // All nodes of a new cluster run the same version, so the protocol level needs no negotiation.
-            node.Disk.Initialize([Membership.Begun(Settings.FormatLevel)]);
+            node.Disk.Initialize([Membership.Begun(Upgrade is null ? Settings.FormatLevel : PendingUpgrade.Level)]);
             Start(node);
         }
 
@@ -419,6 +428,7 @@ internal sealed partial class Simulator
 
     private void ApplyEffect(SimulatedNode node, Effect effect)
     {
+        Upgrade?.Check(node, effect);
         switch (effect)
         {
             case Effect.Send send:

@@ -133,6 +133,8 @@ public static class MetricCatalogue
         Gauge("dynamo_storage_reusable_bytes", "Free bytes inside the store's files.",
             static node => node.Store.ReusableBytes, "By"),
         Gauge("dynamo_storage_keys_to_migrate", "Keys that the data format migration has yet to scan.", static node => node.Store.KeysToMigrate),
+        Gauge("dynamo_upgrade_pending", "1 while an upgrade has not been finalized.",
+            static node => Upgrades.IsPending(node.ProtocolLevelInUse) ? 1 : 0),
         new("dynamo_storage_disk_free_bytes", MetricKind.Gauge, "By", "Free bytes on the store's disk.",
             static node => node.Store.FreeBytes is { } free ? [new Sample(free)] : []),
     ];

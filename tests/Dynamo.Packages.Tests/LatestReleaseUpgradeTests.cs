@@ -1,16 +1,16 @@
 using System.Collections.Concurrent;
 using System.Net.Http.Json;
-using System.Text.Json;
 using Akka.Actor;
+using Dynamo.Chaos.Tables;
 using Dynamo.Client;
 using Dynamo.Core;
 using Xunit.Abstractions;
 
 namespace Dynamo.Packages.Tests;
 
-/// <summary>A rolling upgrade from the latest release under load on a table, its stream, keys and a watch.</summary>
+/// <summary>An upgrade, its rollback and a finalized one, under load on a table, its stream, keys and a watch.</summary>
 [Collection(PackageFixture.Collection)]
-public sealed class LatestReleaseUpgradeTests(PackageFixture outside, ITestOutputHelper output) : IDisposable
+public sealed partial class LatestReleaseUpgradeTests(PackageFixture outside, ITestOutputHelper output) : IDisposable
 {
     private const int Nodes = 5;
     private static readonly string Bucket = BucketName.Of("accounts", "upgrade");
@@ -25,41 +25,44 @@ public sealed class LatestReleaseUpgradeTests(PackageFixture outside, ITestOutpu
     public async Task No_write_is_lost_no_transaction_is_torn_and_a_watch_misses_no_key()
     {
         var oldProgram = await Release.Latest.NodeProgram();
-        for (var node = 0; node < Nodes; node++) _cluster.Start(node, oldProgram);
-        await Eventually("the old nodes reach each other", _cluster.IsFullyConnected);
+        CreateKeyAndStorage();
+        await StartOldNodes();
         await Eventually("every node has the bucket type", CreateType);
         using var tables = new TableLoad(_cluster.DynamoDbUrls);
         await tables.CreateTable();
+        using var sdk = new SdkConnections(new SocketsHttpHandler(), _cluster.DynamoDbUrls);
+        await RestoreCheck.Enable(sdk, ChaosTable.Name, CancellationToken.None);
+        await Command("offsite", "start");
         using var system = ActorSystem.Create("shop", "akka.loglevel = ERROR");
         await using var client = DynamoClient.Start(system, new DynamoClientOptions { Contacts = _cluster.Contacts });
         using CancellationTokenSource stopWrites = new(), stopWatch = new();
         var (watch, writes) = (Watch(client, stopWatch.Token), Write(client, stopWrites.Token));
         var tableWrites = tables.Run(stopWrites.Token);
 
-        for (var node = 0; node < Nodes; node++)
+        await WaitForWrites();
+        await tables.PauseConsumer();
+        await Roll(outside.NodeProgram);
+        Assert.Contains("Nodes can return to", await Command("upgrade", "status"), StringComparison.Ordinal);
+        var backedUp = tables.AcknowledgedOrders;
+        var restorePoint = await BackUp(sdk);
+        var offsitePoint = DateTime.UtcNow;
+
+        await Roll(oldProgram);
+        await RestoreTable(sdk, "by-old", restorePoint);
+        var restored = await tables.VerifyCopy("by-old", backedUp);
+        Assert.Equal(restored, await tables.VerifyCopy("by-new", backedUp));
+        await Command("offsite", "wait");
+        await OldCommand("offsite", "verify", "--from", Offsite, "--offsite-key-file", KeyFile);
+        foreach (var table in (string[])[ChaosTable.Name, "by-new"])
         {
-            await WaitForWrites();
-            if (node == 0) await tables.PauseConsumer();
-
-            // One node is killed, so that the new version also recovers the old one's redo log.
-            if (node != 1 && !OperatingSystem.IsWindows()) Assert.Equal(0, await _cluster.Terminate(node));
-            _cluster.Start(node, outside.NodeProgram);
-            await Eventually($"node{node + 1} is back", _cluster.IsFullyConnected);
-            if (node > 0) continue;
-
-            // Until the last node is upgraded, an upgraded one can be rolled back.
-            foreach (var program in (string[])[oldProgram, outside.NodeProgram])
-            {
-                await WaitForWrites();
-                if (!OperatingSystem.IsWindows()) Assert.Equal(0, await _cluster.Terminate(node));
-                _cluster.Start(node, program);
-                await Eventually("node1 is back with the other version", _cluster.IsFullyConnected);
-            }
+            await OldCommand(
+                "offsite", "restore", "--from", Offsite, "--time", $"{offsitePoint:O}", "--table", table,
+                "--as", $"{table}-offsite", "--url", $"{_cluster.Url(0, "/")}");
+            await tables.VerifyCopy($"{table}-offsite", backedUp);
         }
 
-        await Eventually("the cluster uses the new protocol level", UsesNewestLevel);
-        await WaitForWrites();
-        await outside.Run(outside.Tool, "wait", "safe-to-stop", "--url", _cluster.Url(0, "/").ToString());
+        await Roll(outside.NodeProgram);
+        await FinalizeDespiteFailures();
         await WaitForWrites();
         await stopWrites.CancelAsync();
         await Task.WhenAll(writes, tableWrites);
@@ -74,8 +77,24 @@ public sealed class LatestReleaseUpgradeTests(PackageFixture outside, ITestOutpu
         await stopWatch.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => watch);
 
-        await RollBackByCopy(oldProgram);
+        await RollBackByCopy();
         await tables.Verify();
+        await RestoreWithOldRelease();
+        await tables.VerifyCopy(ChaosTable.Name, backedUp);
+
+        // Every other node is killed, so that each version also recovers the other's redo log.
+        async Task Roll(string program)
+        {
+            foreach (var node in AllNodes)
+            {
+                if (node % 2 == 0 && !OperatingSystem.IsWindows()) Assert.Equal(0, await _cluster.Terminate(node));
+                Start(node, program);
+                await Eventually($"node{node + 1} is back", _cluster.IsFullyConnected);
+                await WaitForWrites();
+            }
+
+            await _cluster.AwaitLevel(OldLevel, AllNodes);
+        }
 
         async Task WaitForWrites()
         {
@@ -85,21 +104,6 @@ public sealed class LatestReleaseUpgradeTests(PackageFixture outside, ITestOutpu
                 "every node commits more transactions",
                 () => tableWrites.IsCompleted || tables.Acknowledged.Zip(before, (now, then) => now - then).Min() >= 5);
         }
-    }
-
-    // Only this version's command is certain to read its backups, so it must be able to write to the older nodes.
-    private async Task RollBackByCopy(string oldProgram)
-    {
-        var (url, backups) = (_cluster.Url(0, "/").ToString(), Path.Combine(outside.Folder, "after-upgrade"));
-        await outside.Run(outside.Tool, "wait", "safe-to-stop", "--url", url);
-        await outside.Run(outside.Tool, "backup", "--all", "--to", backups, "--url", url);
-        _cluster.Wipe();
-        for (var node = 0; node < Nodes; node++) _cluster.Start(node, oldProgram);
-        await Eventually("the old nodes reach each other", _cluster.IsFullyConnected);
-        await Eventually("the old nodes use their protocol level", UsesNewestLevel);
-        await outside.Run(outside.Tool, "wait", "safe-to-stop", "--url", url);
-        await outside.Run(outside.Tool, "copy", "--from", backups, "--url", url, "--notes", $"{backups}.notes");
-        await outside.Run(outside.Tool, "copy", "--from", backups, "--url", url, "--verify");
     }
 
     private async Task<bool> CreateType()
@@ -114,12 +118,6 @@ public sealed class LatestReleaseUpgradeTests(PackageFixture outside, ITestOutpu
         }
 
         return true;
-    }
-
-    private async Task<bool> UsesNewestLevel()
-    {
-        var node = await _cluster.Http.GetFromJsonAsync<JsonElement>(_cluster.Url(0, "/admin/node"));
-        return node.GetProperty("protocol_level_in_use").GetInt32() == node.GetProperty("protocol_level").GetInt32();
     }
 
     private async Task Write(DynamoClient client, CancellationToken stop)

@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 
 namespace Dynamo.Packages.Tests;
 
-/// <summary>Two regions of the latest release that share a global table, and are upgraded one at a time.</summary>
+/// <summary>Two regions with a global table. Both are upgraded; then one is finalized and one rolled back.</summary>
 [Collection(PackageFixture.Collection)]
 public sealed class RegionUpgradeTests(PackageFixture outside, ITestOutputHelper output) : IDisposable
 {
@@ -33,13 +33,46 @@ public sealed class RegionUpgradeTests(PackageFixture outside, ITestOutputHelper
             ReplicaUpdates = [new() { Create = new() { RegionName = Names[1] } }],
         }));
 
-        foreach (var upgraded in (int[])[0, 1])
+        using var stop = new CancellationTokenSource();
+        var writers = Task.WhenAll(Write(sdk, 0, stop.Token), Write(sdk, 1, stop.Token));
+        await Step(Start(0, outside.NodeProgram));
+        await Step(Start(1, outside.NodeProgram));
+        await Step(outside.Run(outside.Tool, "upgrade", "finalize", "--confirm", "--url", $"{_regions[0].Url(0, "/")}"));
+        await Step(Start(1, oldProgram));
+        await stop.CancelAsync();
+        await Step(writers);
+
+        var written = (await writers).Sum();
+        foreach (var region in (int[])[0, 1])
         {
-            await Start(upgraded, outside.NodeProgram);
+            await _regions[region].AwaitLevel(Release.LatestLevel + 1 - region, 0);
+            Assert.Equal(_changes + written, (await Scan(sdk, region)).Count);
+        }
+
+        async Task Step(Task action)
+        {
+            await action;
             await Replicate(sdk, from: 0);
             await Replicate(sdk, from: 1);
         }
     }
+
+    // Returns the number of items, all of which have the writer 0.
+    private static async Task<int> Write(SdkConnections sdk, int region, CancellationToken stop)
+    {
+        var count = 0;
+        for (; !stop.IsCancellationRequested; count++)
+        {
+            var item = ChaosTable.ItemOf($"load{region}-{count}", 0);
+            await Call(sdk, region, client => client.PutItemAsync(ChaosTable.Name, item, CancellationToken.None));
+            await Task.Delay(200, CancellationToken.None);
+        }
+
+        return count;
+    }
+
+    private static Task<List<Dictionary<string, AttributeValue>>> Scan(SdkConnections sdk, int region) =>
+        TableCalls.Scan(sdk, ChaosTable.Name, index: null, region);
 
     private static async Task<T> Call<T>(SdkConnections sdk, int region, Func<IAmazonDynamoDB, Task<T>> request)
         where T : class
@@ -62,9 +95,9 @@ public sealed class RegionUpgradeTests(PackageFixture outside, ITestOutputHelper
         await outside.Run(outside.Tool, "replica", "wait", "--url", _regions[from].Url(0, "/").ToString());
 
         var peer = await Call(sdk, 1 - from, static client => client.DescribeTableAsync(ChaosTable.Name));
-        var items = await Call(sdk, 1 - from, static client => client.ScanAsync(new ScanRequest(ChaosTable.Name)));
+        var items = await Scan(sdk, 1 - from);
         Assert.Equal(change, peer.Table.OnDemandThroughput.MaxReadRequestUnits);
-        Assert.Equal(change, items.Count);
+        Assert.Equal(change, items.Count(static stored => ChaosTable.NumberOf(stored, ChaosTable.Writer) > 0));
     }
 
     private Task Start(int region, string program)

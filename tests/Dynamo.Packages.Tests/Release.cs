@@ -6,6 +6,9 @@ namespace Dynamo.Packages.Tests;
 /// <summary>A release that is built from Git history on first use, and kept in <c>artifacts/releases</c>.</summary>
 internal sealed class Release
 {
+    /// <summary>The highest protocol level of <see cref="Latest"/>.</summary>
+    public const int LatestLevel = 10;
+
     public static readonly Release First = new("d0c5893", "src/Dynamo.Node"), Latest = new("2797bd8", "Packages.slnf");
 
     private readonly Lazy<Task<string>> _directory;
@@ -21,6 +24,9 @@ internal sealed class Release
     /// <summary>Returns the path of the node program.</summary>
     public async Task<string> NodeProgram() => Path.Combine(await _directory.Value, "node", "Dynamo.Node.dll");
 
+    /// <summary>Returns the path of the command's program.</summary>
+    public async Task<string> Command() => Path.Combine(await _directory.Value, "cli", "dynamo.dll");
+
     /// <summary>Returns the directory with the assemblies of the release's libraries.</summary>
     public async Task<string> Libraries() => Path.Combine(await _directory.Value, "api");
 
@@ -34,9 +40,13 @@ internal sealed class Release
 
     private static void CopyOutput(string sources, string to)
     {
-        var node = OutputOf(Path.Combine(sources, "src", "Dynamo.Node"));
-        foreach (var file in Directory.GetFiles(node, "*", SearchOption.AllDirectories))
-            Copy(file, Path.Combine(to, "node", Path.GetRelativePath(node, file)));
+        foreach (var (project, name) in new[] { ("Dynamo.Node", "node"), ("Dynamo.Cli", "cli") })
+        {
+            var built = OutputOf(Path.Combine(sources, "src", project));
+            foreach (var file in Directory.Exists(built) ? Directory.GetFiles(built, "*", SearchOption.AllDirectories) : [])
+                Copy(file, Path.Combine(to, name, Path.GetRelativePath(built, file)));
+        }
+
         var libraries = Directory.GetDirectories(Path.Combine(sources, "src"))
             .Select(static project => Path.Combine(OutputOf(project), $"{Path.GetFileName(project)}.dll"));
         foreach (var file in libraries.Where(File.Exists)) Copy(file, Path.Combine(to, "api", Path.GetFileName(file)));

@@ -4,13 +4,13 @@ using Dynamo.Chaos.Tables;
 
 namespace Dynamo.Packages.Tests;
 
-/// <summary>Calls to a cluster's first node that are repeated until they succeed.</summary>
+/// <summary>Calls to one node, by default the first, that are repeated until they succeed.</summary>
 internal static class TableCalls
 {
     private const int BatchSize = 25;
 
-    public static Task<T> Call<T>(SdkConnections sdk, Func<IAmazonDynamoDB, Task<T>> request)
-        where T : class => sdk.Repeat(0, request, "a call keeps failing", CancellationToken.None);
+    public static Task<T> Call<T>(SdkConnections sdk, Func<IAmazonDynamoDB, Task<T>> request, int node = 0)
+        where T : class => sdk.Repeat(node, request, "a call keeps failing", CancellationToken.None);
 
     public static async Task<List<Dictionary<string, AttributeValue>>> Fill(SdkConnections sdk, int count)
     {
@@ -32,9 +32,9 @@ internal static class TableCalls
     }
 
     public static Task<List<Dictionary<string, AttributeValue>>> Scan(
-        SdkConnections sdk, string table, ChaosIndex? index) => Call(sdk, async client =>
+        SdkConnections sdk, string table, ChaosIndex? index, int node = 0) => Call(sdk, async client =>
     {
         var pages = client.Paginators.Scan(new ScanRequest(table) { IndexName = index?.Name }).Responses;
         return (await pages.ToListAsync()).SelectMany(static page => page.Items ?? []).ToList();
-    });
+    }, node);
 }

@@ -22,6 +22,8 @@ internal sealed class TableLoad(IEnumerable<string> urls) : IDisposable
             _orders.Count(order => order.Key % _nodes.Count == node && order.Value == RegisterOutcome.Ok)),
     ];
 
+    public List<long> AcknowledgedOrders => IdsOf(_orders, RegisterOutcome.Ok);
+
     public void Dispose() => _nodes.Dispose();
 
     public Task CreateTable() => Retry(0, static async client =>
@@ -75,6 +77,17 @@ internal sealed class TableLoad(IEnumerable<string> urls) : IDisposable
         }
 
         Assert.Empty(_nodes.UnexpectedResponses);
+    }
+
+    /// <summary>Checks that a restored table has the given orders and no torn transaction; returns its orders.</summary>
+    public async Task<List<long>> VerifyCopy(string table, List<long> orders)
+    {
+        var items = await TableCalls.Scan(_nodes, table, index: null);
+        var stored = OrdersIn(items);
+        Assert.NotEmpty(orders);
+        Assert.Empty(orders.Except(stored));
+        Assert.Equal(stored.Count, items.Sum(static item => ChaosTable.NumberOf(item, Total)));
+        return stored;
     }
 
     private static List<long> IdsOf(ConcurrentDictionary<long, RegisterOutcome> writes, params RegisterOutcome[] any) =>

@@ -19,6 +19,9 @@ internal sealed class UpgradedCluster(string folder, ITestOutputHelper output, i
     /// <summary>The most nodes, from the first on, that serve the DynamoDB API if it is enabled.</summary>
     public int TableNodes { get; init; } = int.MaxValue;
 
+    /// <summary>The most nodes, from the first on, that are initial members. The others wait to be joined.</summary>
+    public int InitialMembers { get; init; } = int.MaxValue;
+
     public string[] Contacts => [RemoteAddressOf(0), RemoteAddressOf(1)];
 
     public IEnumerable<string> DynamoDbUrls =>
@@ -33,8 +36,9 @@ internal sealed class UpgradedCluster(string folder, ITestOutputHelper output, i
         var arguments = LaunchedProcess.NodeArguments(
             $"dynamo.node.name=node{node + 1}", $"dynamo.http.port={_port + node}", "dynamo.cluster.partitions=16",
             $"dynamo.storage.folder={FolderOf(node)}",
-            $"dynamo.cluster.members=[{string.Join(',', members)}]");
+            $"dynamo.cluster.members=[{string.Join(',', members.Take(InitialMembers))}]");
         arguments = [.. arguments, .. LaunchedProcess.NodeArguments(settings)];
+        if (node >= InitialMembers) arguments = [.. arguments, "-D", $"dynamo.node.address={RemoteAddressOf(node)}"];
         if (servesTables && node < TableNodes)
             arguments = [.. arguments, "-D", $"dynamo.dynamodb.port={_tablePorts[node]}"];
         _nodes[node]?.Dispose();
@@ -50,10 +54,36 @@ internal sealed class UpgradedCluster(string folder, ITestOutputHelper output, i
     /// <summary>Kills a node, and deletes its data directory.</summary>
     public void Wipe(int node)
     {
-        _nodes[node]?.Dispose();
-        _nodes[node] = null;
+        Kill(node);
         Directory.Delete(FolderOf(node), recursive: true);
     }
+
+    public void Kill(int node)
+    {
+        _nodes[node]?.Dispose();
+        _nodes[node] = null;
+    }
+
+    /// <summary>Waits until the nodes use a protocol level, and fails if one uses a higher level.</summary>
+    public Task AwaitLevel(int level, params int[] nodes) => Eventually($"level {level} is in use", async () =>
+    {
+        try
+        {
+            foreach (var node in nodes)
+            {
+                using var status = JsonDocument.Parse(await Http.GetStringAsync(Url(node, "/admin/node")));
+                var inUse = status.RootElement.GetProperty("protocol_level_in_use").GetInt32();
+                Assert.InRange(inUse, 0, level);
+                if (inUse < level) return false;
+            }
+
+            return true;
+        }
+        catch (HttpRequestException)
+        {
+            return false;
+        }
+    });
 
     /// <summary>Stops a node with SIGTERM, and returns its exit code.</summary>
     public Task<int> Terminate(int node) => _nodes[node]!.Terminate().WaitAsync(DefaultLimit);
@@ -84,7 +114,7 @@ internal sealed class UpgradedCluster(string folder, ITestOutputHelper output, i
         output.WriteLine(string.Join('\n', _log));
     }
 
-    private string FolderOf(int node) => Path.Combine(folder, $"upgraded{_port + node}");
+    public string FolderOf(int node) => Path.Combine(folder, $"upgraded{_port + node}");
 
     private string RemoteAddressOf(int node) => $"127.0.0.1:{_port + 10_000 + node}";
 }

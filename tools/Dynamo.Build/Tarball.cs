@@ -9,7 +9,7 @@ namespace Dynamo.Build;
 /// <summary>Builds the release archive. It needs .NET, unless it is built for one runtime identifier.</summary>
 /// <remarks>
 /// <code>
-///   dynamo-0.8.0/
+///   dynamo-VERSION/
 ///     INSTALL.md      the page docs/operations/install.md
 ///     bin/            dynamo and dynamo-node, the scripts that start the programs
 ///     lib/            both programs, and the runtime if they are self-contained

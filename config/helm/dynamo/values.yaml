@@ -23,6 +23,11 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
+upgrade:
+  # The image tag whose upgrade a job makes permanent after the rollout, or true for every tag.
+  # Until then, 'helm rollback' can return to the previous release.
+  finalize: false
+
 # Add 15 bytes for each key on a node. Without tables, 2Gi is enough.
 resources:
   requests: { cpu: "1", memory: 4Gi }

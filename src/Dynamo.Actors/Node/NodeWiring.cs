@@ -23,6 +23,8 @@ internal sealed class NodeWiring : IMailboxes
         Telemetry.SendToPeer = (to, message) => Actors.Peers.Tell(new Effect.Send(to, message));
         Summaries = new SummaryCollector(Self, Telemetry.Summarize, Telemetry.SendToPeer);
         State = new NodeState(new ClusterKeys(Founding, [options.ClusterKey, .. options.OtherClusterKeys]), backup);
+        Telemetry.Health.Register("upgrade", () => Upgrades.Findings(State.View?.FormatLevel ?? 0));
+        Telemetry.Health.Share("dynamo.upgrade.finalize", Settings.FinalizesUpgrades ? "auto" : "manual");
         _initialRing = Founding.ToRing();
         Replicas = new ReplicaDirectory(_initialRing.PartitionCount);
         Requests = new RequestLimiter(this);

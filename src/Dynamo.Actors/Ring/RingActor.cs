@@ -65,6 +65,9 @@ internal sealed class RingActor : MachineActor
             case Submission { Request: BucketAdminRequest admin } submission:
                 _receivers.Add(_ring.Administer(admin, now, Effects), submission.Receiver);
                 return true;
+            case Submission { Request: FinalizeRequest finalize } submission:
+                _receivers.Add(_ring.FinalizeUpgrade(finalize, now, Effects), submission.Receiver);
+                return true;
             case RunOnRing run:
                 run.Action(_ring, Effects);
                 return true;

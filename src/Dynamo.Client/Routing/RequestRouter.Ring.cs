@@ -48,8 +48,8 @@ internal sealed partial class RequestRouter
         OnMessageFrom(from, now);
         _nodes.OnRing(from, now);
         _unansweredRefreshes = 0;
-        // Refresh sooner while the protocol level may still rise, in a new cluster or during a rolling upgrade.
-        var mayUpgrade = !snapshot.Teller.IsNone && _protocolLevel < FormatLevel.Newest;
+        // Refresh sooner while the protocol level may rise automatically. A finalization can be weeks away.
+        var mayUpgrade = !snapshot.Teller.IsNone && _protocolLevel < FormatLevel.LastAutomatic;
         // The sender may learn that a node has joined before it learns that node's address.
         var lacksAddress =
             snapshot.Nodes.Any(node => node.Address.Length == 0 && _nodes.Find(node.Id) is { IsNewMember: true });

@@ -18,6 +18,9 @@ internal readonly record struct FormatLevel(int Supported, int Active, bool Want
     /// <summary>The highest level that this release supports.</summary>
     public const int Newest = 11;
 
+    /// <summary>The highest level that an existing cluster activates without being finalized.</summary>
+    public const int LastAutomatic = 10;
+
     /// <summary>Returns a 31-bit fingerprint of a membership history.</summary>
     public static uint FingerprintOf(MembershipHistory history) => (uint)(history.Digest >> 33);
 

@@ -150,6 +150,9 @@ public sealed record NodeSettings
     /// <summary>The highest supported protocol level; 0 emulates a node of the first release.</summary>
     public int FormatLevel { get; init; } = Core.FormatLevel.Newest;
 
+    /// <summary>Whether the node finalizes an upgrade as soon as every member supports the new level.</summary>
+    internal bool FinalizesUpgrades { get; init; }
+
     /// <summary>The setting because of which the node's store does not sync to disk, or null if it does.</summary>
     /// <remarks>Such a node cannot vote on consistent keys. It is null in embedded and simulated clusters.</remarks>
     internal string? UnsyncedSetting { get; init; }

@@ -91,7 +91,7 @@ public sealed record RingState(
     public ImmutableArray<NodeId> NamesVersions { get; init; } = [];
 
     /// <summary>The nodes that block the next protocol level because they have not announced support.</summary>
-    /// <remarks>If no upgrade is pending: the joining nodes that have not announced the active level.</remarks>
+    /// <remarks>If no level is being negotiated: the joining nodes that have not announced the active one.</remarks>
     public ImmutableArray<NodeId> Unsaid { get; init; } = [];
 
     /// <summary>The consistent bucket types of all commits, including those that have not settled.</summary>
@@ -107,8 +107,9 @@ public sealed record RingState(
     {
         if (FormatLevel >= level) return null;
         if (NotServingError is { } notServing) return notServing;
+        var advice = level > Core.FormatLevel.LastAutomatic ? $" {Upgrades.Advice}" : "";
         return KnowsLevel && SpokenLevel < level
-            ? new(ErrorCode.UpgradeRequired, message + PendingUpgradeSuffix)
+            ? new(ErrorCode.UpgradeRequired, message + PendingUpgradeSuffix + advice)
             : new(ErrorCode.Unavailable, "The node has not yet learned the cluster's state" + PendingUpgradeSuffix);
     }
 

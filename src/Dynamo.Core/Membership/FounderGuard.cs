@@ -4,18 +4,25 @@ namespace Dynamo.Core;
 /// <remarks>
 /// <code>
 ///   AwaitingContacts --any commit arrives, or all contacts have none--> Running --histories fork--> Diverged
+///   Running --finds its forgotten cluster--> AwaitingLevel --same level--> Running
+///                                                  '--------lower level--> Diverged
 /// </code>
 /// The only initial member has no peer to query, so an empty store looks like a new cluster unless it has contacts.
 /// </remarks>
 internal sealed class FounderGuard
 {
     private const string MetadataName = "diverged";
+
+    // A member that has just lost its own disk, or missed a finalization, reports a lower level for a short time.
+    private const int GraceRounds = 10;
     private static readonly byte[] DivergedMark = [1];
 
     private readonly NodeId _self;
     private readonly IReadOnlyList<NodeId>? _contacts;
     private readonly SortedSet<NodeId> _awaited = [];
     private readonly RetriedWrite _write;
+    private MembershipState? _forgotten;
+    private int? _roundsUntilDiverged;
 
     /// <summary>Loads the state. <paramref name="contacts"/> is <see cref="NodeSettings.Contacts"/>.</summary>
     public FounderGuard(
@@ -30,7 +37,7 @@ internal sealed class FounderGuard
         else if (contacts is not null) Await(contacts, history, store);
     }
 
-    public enum Phase { Running, AwaitingContacts, Diverged }
+    public enum Phase { Running, AwaitingContacts, AwaitingLevel, Diverged }
 
     public Phase State { get; private set; }
 
@@ -47,6 +54,9 @@ internal sealed class FounderGuard
             $"{_self} has an empty data directory, and is waiting to learn the membership from "
             + $"{string.Join(" or ", _awaited)}. To start a new cluster instead, restart it without "
             + "dynamo.node.contacts.",
+        Phase.AwaitingLevel =>
+            $"{_self} started with an empty data directory, and is checking that its cluster uses the same protocol "
+            + "level. If this persists, see docs/operations/membership.md#recover-a-diverged-node.",
         Phase.Diverged =>
             $"{_self} has diverged from its cluster: it started with an empty data directory and formed a cluster of "
             + "its own. Its data is kept. Save it with 'dynamo backup', set dynamo.node.contacts to the other members, "
@@ -69,6 +79,13 @@ internal sealed class FounderGuard
     /// <summary>Handles another node's history; returns true if it ends the wait.</summary>
     public bool OnHistory(NodeId from, MembershipHistory history)
     {
+        // The only history that is let through while the level is awaited is one that has removed this node.
+        if (State == Phase.AwaitingLevel && !history.Fold().Current.HasMember(_self))
+        {
+            State = Phase.Running;
+            return true;
+        }
+
         if (State != Phase.AwaitingContacts) return false;
 
         // A contact without commits may have lost its disk too, so it speaks only for itself.
@@ -77,6 +94,30 @@ internal sealed class FounderGuard
         if (_awaited.Count > 0) return false;
         State = Phase.Running;
         return true;
+    }
+
+    /// <summary>Holds back the state of a forgotten cluster until one of its members has announced its level.</summary>
+    public void AwaitLevel(MembershipState state)
+    {
+        if (State != Phase.AwaitingLevel) _roundsUntilDiverged = null;
+        State = Phase.AwaitingLevel;
+        _awaited.Clear();
+        _forgotten = state;
+    }
+
+    /// <summary>Handles an announcement; returns the state that was held back if it may now be adopted.</summary>
+    public MembershipState? OnLevel(FormatLevel announcement, int ownLevel)
+    {
+        if (State != Phase.AwaitingLevel || announcement.Active == 0
+            || announcement.HistoryFingerprint != FormatLevel.FingerprintOf(_forgotten!.History)) return null;
+        if (announcement.Active < ownLevel)
+        {
+            _roundsUntilDiverged ??= GraceRounds;
+            return null;
+        }
+
+        State = Phase.Running;
+        return _forgotten;
     }
 
     /// <summary>Records the divergence durably, so that a restart does not make the node serve again.</summary>
@@ -88,9 +129,10 @@ internal sealed class FounderGuard
 
     public void OnWritten(WriteId id, WriteResult result) => _write.OnWritten(id, result);
 
-    /// <summary>Repeats a failed write.</summary>
+    /// <summary>Repeats a failed write, or ends the wait for a member with this node's level.</summary>
     public void OnGossipRound(Effects effects)
     {
-        if (_write.IsDue) MarkDiverged(effects);
+        if (State == Phase.AwaitingLevel) _roundsUntilDiverged--;
+        if (_write.IsDue || (State == Phase.AwaitingLevel && _roundsUntilDiverged == 0)) MarkDiverged(effects);
     }
 }

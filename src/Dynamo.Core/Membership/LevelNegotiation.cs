@@ -4,36 +4,38 @@ namespace Dynamo.Core;
 
 /// <summary>Negotiates the protocol level (<see cref="FormatLevel"/>): the highest that all members support.</summary>
 /// <remarks>
-/// Until its own highest level is active, each node queries all others in every gossip round. Only recent announcements
-/// count, because a node may have been downgraded, and only those with the same history. Activation is permanent, and a
-/// joining node is then admitted only if it supports the level. Messages may use a level as soon as it is known to be
-/// active, but stored data must wait until the level is durable. A node that has lost its state queries it first.
+/// While it may activate a higher level, a node queries all others in every gossip round. Only recent announcements
+/// count, because a node may have been downgraded, and only those with the same history. In an existing cluster, levels
+/// above <see cref="FormatLevel.LastAutomatic"/> wait for an <see cref="UpgradeFinalization"/>. Activation is permanent,
+/// and a joining node is then admitted only if it supports the level. Messages may use a level as soon as it is known to
+/// be active, but stored data must wait until the level is durable. A node that has lost its state queries it first.
 /// </remarks>
 internal sealed class LevelNegotiation
 {
     // Gossip rounds for which an announcement is valid, and after which a missing one is reported.
     private const int RecentRounds = 5;
     private readonly int _supported;
+    private readonly bool _finalizesAutomatically;
     private readonly MembershipWrites _writes;
     private readonly SortedDictionary<NodeId, (FormatLevel Announcement, long Round)> _announcements = [];
     private Status _status;
-    private int _active, _durable;
+    private int _active, _durable, _restored;
     private (WriteId Id, int Level) _pendingWrite;
     private (long Round, int Count) _responsesWithoutLevel;
     private long _round, _waitingSinceRound;
 
     /// <summary>Creates the negotiation from the node's stored state.</summary>
-    /// <param name="supported">The highest level that this node supports.</param>
+    /// <param name="settings">The settings, which give the highest level that this node supports.</param>
     /// <param name="stored">The metadata entry <see cref="Membership.LevelCell"/>, or null.</param>
     /// <param name="hasCompleteState">Whether no state was lost, so that a missing entry means level 0.</param>
     /// <param name="writes">The issuer of store writes.</param>
-    public LevelNegotiation(int supported, ReadOnlyMemory<byte>? stored, bool hasCompleteState, MembershipWrites writes)
+    public LevelNegotiation(
+        NodeSettings settings, ReadOnlyMemory<byte>? stored, bool hasCompleteState, MembershipWrites writes)
     {
-        (_supported, _writes) = (supported, writes);
-        var reader = new WireReader(stored is { } bytes ? bytes.Span : default);
-        _active = _durable = reader.Count(ushort.MaxValue);
-        _status = _durable > supported ? Status.Unsupported
-            : hasCompleteState || _durable > 0 || supported == 0 ? Status.Known
+        (_supported, _finalizesAutomatically, _writes) = (settings.FormatLevel, settings.FinalizesUpgrades, writes);
+        _active = _durable = Decode(stored);
+        _status = _durable > _supported ? Status.Unsupported
+            : hasCompleteState || _durable > 0 || _supported == 0 ? Status.Known
             : Status.Unknown;
     }
 
@@ -58,22 +60,52 @@ internal sealed class LevelNegotiation
     /// <inheritdoc cref="RingState.Unsaid"/>
     public ImmutableArray<NodeId> BlockingNodes { get; private set; } = [];
 
+    // Nodes that are restored from backups all start empty, and must not be taken for a new cluster.
+    private int OfferedLevel => _durable == 0 && _restored > 0
+        ? Math.Min(_supported, Math.Max(_restored, FormatLevel.LastAutomatic))
+        : _supported;
+
+    // Whether a higher level may become active without an operator.
+    private bool IsNegotiating =>
+        _durable < _supported && (_finalizesAutomatically || _durable < FormatLevel.LastAutomatic);
+
+    /// <summary>Records the level of the backup from which this node is being restored.</summary>
+    public void OnRestore(ReadOnlyMemory<byte>? stored) => _restored = Decode(stored);
+
     /// <summary>Returns the message that announces this node's levels.</summary>
-    public MembershipDigest Announcement(MembershipHistory history, bool wantsReply) =>
-        new FormatLevel(_supported, _durable, wantsReply, FormatLevel.FingerprintOf(history)).ToMessage();
+    /// <remarks>A node that does not speak for the receiver's cluster withholds a finalized level.</remarks>
+    public MembershipDigest Announcement(MembershipHistory history, bool wantsReply, bool speaksForCluster)
+    {
+        var active = speaksForCluster || _durable <= FormatLevel.LastAutomatic ? _durable : 0;
+        return new FormatLevel(OfferedLevel, active, wantsReply, FormatLevel.FingerprintOf(history)).ToMessage();
+    }
 
     /// <summary>Handles a peer's announcement; returns whether the ring state has to be derived again.</summary>
-    public bool OnAnnouncement(NodeId from, FormatLevel announcement, MembershipHistory history, Effects effects)
+    public bool OnAnnouncement(
+        NodeId from, FormatLevel announcement, MembershipHistory history, RingState state, Effects effects)
     {
         var isNews = !_announcements.TryGetValue(from, out var before)
             || before.Announcement.Supported != announcement.Supported;
         _announcements[from] = (announcement, _round);
-        if (announcement.WantsReply) effects.Send(from, Announcement(history, wantsReply: false));
-        if (announcement.Active > _durable) Activate(announcement.Active, effects);
         // Level 0 proves nothing, because the sender may have lost its disk too.
         if (!IsKnown && announcement.Active > 0) (_status, isNews) = (Status.Known, true);
-        if (announcement.Active > _supported) _status = Status.Unsupported;
+        Adopt(announcement, history, state, effects);
         return isNews || IsUnsupported;
+    }
+
+    /// <summary>Adopts a level that was announced before its history arrived; returns whether there was one.</summary>
+    public bool OnHistory(MembershipHistory history, RingState state, Effects effects)
+    {
+        var before = _active;
+        foreach (var (announcement, _) in _announcements.Values)
+            if (announcement.Active > _active) Adopt(announcement, history, state, effects);
+        return _active > before;
+    }
+
+    /// <summary>Writes a level, which becomes active once it is durable.</summary>
+    public void Store(int level, Effects effects)
+    {
+        if (_pendingWrite.Level < level) _pendingWrite = (_writes.Write(Membership.Begun(level), effects), level);
     }
 
     /// <summary>Counts a response that carried no level; returns true if the level has now become known.</summary>
@@ -98,16 +130,22 @@ internal sealed class LevelNegotiation
         // A failed write is retried in the next gossip round.
         if (!result.Ok || level <= _durable) return false;
         _durable = level;
+        _active = Math.Max(_active, level);
         if (!IsKnown) _status = Status.Known;
         return true;
     }
 
-    /// <summary>Starts a gossip round by querying the nodes whose announcement is needed.</summary>
-    public void Query(MembershipHistory history, RingState state, IEnumerable<NodeId> peers, Effects effects)
+    /// <summary>Starts a gossip round, and returns the nodes to query.</summary>
+    public IEnumerable<NodeId> StartRound(RingState state, IEnumerable<NodeId> peers)
     {
         _round++;
-        foreach (var peer in _durable < _supported ? peers : state.Newcomers.Where(LacksActiveLevel))
-            effects.Send(peer, Announcement(history, wantsReply: true));
+        if (IsNegotiating) return peers;
+        var joining = state.Newcomers.Where(LacksActiveLevel);
+        if (_durable >= _supported) return joining;
+
+        // An upgrade can be pending for weeks. One query per round is enough to learn of a missed finalization.
+        List<NodeId> all = [.. peers];
+        return all.Count == 0 ? [] : joining.Union([all[(int)(_round % all.Count)]]);
     }
 
     /// <summary>Activates the level that all peers support; returns whether the blocking nodes changed.</summary>
@@ -115,10 +153,12 @@ internal sealed class LevelNegotiation
     {
         if (_supported == 0) return false;
         ImmutableArray<NodeId> blocking;
-        if (_durable < _supported && !IsUnsupported)
+        if (IsNegotiating && !IsUnsupported)
         {
             var levels = peers.Select(node => (Node: node, Level: RecentLevelOf(node, history))).ToList();
-            var common = levels.Aggregate(_supported, static (min, peer) => Math.Min(min, peer.Level));
+            var common = levels.Aggregate(OfferedLevel, static (min, peer) => Math.Min(min, peer.Level));
+            var isNewCluster = _durable == 0 && _announcements.Values.All(static peer => peer.Announcement.Active == 0);
+            if (!_finalizesAutomatically && !isNewCluster) common = Math.Min(common, FormatLevel.LastAutomatic);
             if (common > _durable && state.TakesPart) Activate(common, effects);
             blocking = [.. levels.Where(peer => peer.Level <= _durable).Select(static peer => peer.Node)];
         }
@@ -144,10 +184,22 @@ internal sealed class LevelNegotiation
             .Where(peer => peer.Value.Announcement.Supported >= level && _round - peer.Value.Round <= RecentRounds)
             .Select(static peer => peer.Key)];
 
+    private static int Decode(ReadOnlyMemory<byte>? stored) =>
+        new WireReader(stored.GetValueOrDefault().Span).Count(ushort.MaxValue);
+
+    // A sender with another history may have taken its empty disk for a new cluster.
+    private void Adopt(FormatLevel announcement, MembershipHistory history, RingState state, Effects effects)
+    {
+        var isSameCluster = state.TakesPart && announcement.HistoryFingerprint == FormatLevel.FingerprintOf(history);
+        var level = isSameCluster ? announcement.Active : Math.Min(announcement.Active, FormatLevel.LastAutomatic);
+        if (level > _durable) Activate(level, effects);
+        if (level > _supported) _status = Status.Unsupported;
+    }
+
     private void Activate(int level, Effects effects)
     {
         _active = Math.Max(_active, level);
-        if (_pendingWrite.Level < level) _pendingWrite = (_writes.Write(Membership.Begun(level), effects), level);
+        Store(level, effects);
     }
 
     private int RecentLevelOf(NodeId node, MembershipHistory history) =>

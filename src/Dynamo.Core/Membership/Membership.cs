@@ -65,7 +65,7 @@ public sealed partial class Membership
         var storedLevel = store.Cell(LevelCell);
         // After a disk loss, the node may have stored the rings and crashed before it learned the level.
         var beganEmpty = _fill.IsUnfilled && (_epoch.IsNew || store.Cell(UnfilledMetadataName) is not null);
-        _level = new LevelNegotiation(settings.FormatLevel, storedLevel, isKnown && !beganEmpty, writes);
+        _level = new LevelNegotiation(settings, storedLevel, isKnown && !beganEmpty, writes);
         State = ComputeState();
     }
 
@@ -211,6 +211,7 @@ public sealed partial class Membership
     internal void AwaitRestore(INodeStore backup)
     {
         _voter.AwaitImport();
+        _level.OnRestore(backup.Cell(LevelCell));
         if (!_founder.IsSoleFounder) return;
         var backedUp = MembershipStore.Load(_self, History.Founding, backup.Cell(Cell)).History;
         _founder.Await(backedUp.Fold().Current.Nodes, History, _store);
@@ -254,10 +255,12 @@ public sealed partial class Membership
                 return false;
             case MembershipState when State.Newcomers.Contains(from) && _level.LacksActiveLevel(from):
                 // The joining node might be unable to read the data that it would be sent.
-                effects.Send(from, _level.Announcement(History, wantsReply: true));
+                AnnounceLevel(from, wantsReply: true, effects);
                 return false;
             case MembershipState state when state.History.Founding.Equals(History.Founding):
-                return OnPeerState(from, state, effects);
+                return MustCompareLevels(from, state)
+                    ? CompareLevels(from, state, effects)
+                    : OnPeerState(from, state, effects);
             case GainsHeld held when from == _self:
                 _completedTransfers = held;
                 // A joining node has now synchronized every partition that it will own.
@@ -385,23 +388,7 @@ public sealed partial class Membership
         if (ReferenceEquals(before, History) && !hasNewStatus) return false;
         var changed = Advance(effects);
         Persist(effects);
-        return changed;
-    }
-
-    private bool OnLevelAnnouncement(NodeId from, FormatLevel announcement, Effects effects)
-    {
-        if (!AcceptsFrom(from) || _settings.FormatLevel == 0) return false;
-        var isNews = _level.OnAnnouncement(from, announcement, History, effects);
-        var changed = EvaluateLevel(effects);
-        if (isNews || State.SpokenLevel < _level.WireLevel) changed |= Advance(effects);
-        return changed;
-    }
-
-    private bool EvaluateLevel(Effects effects)
-    {
-        if (!_level.Evaluate(History, State, Peers, effects)) return false;
-        State = State with { Unsaid = _level.BlockingNodes };
-        return true;
+        return (_level.OnHistory(History, State, effects) && Advance(effects)) || changed;
     }
 
     private bool OnFilled(Effects effects)
@@ -417,7 +404,7 @@ public sealed partial class Membership
         if (!_statuses.TryPublish()) return false;
         // Members ignore a joining node's status until it has announced its protocol level.
         if (_settings.FormatLevel > 0 && !State.Settled.HasMember(_self))
-            foreach (var peer in Peers) effects.Send(peer, _level.Announcement(History, wantsReply: false));
+            foreach (var peer in Peers) AnnounceLevel(peer, wantsReply: false, effects);
         foreach (var peer in Peers)
         {
             var mayLackRing = _statuses.Published.GetValueOrDefault(peer)?.Settled != _statuses.Durable.Settled;
@@ -434,7 +421,7 @@ public sealed partial class Membership
         // Members respond to a digest even if this node has been removed.
         foreach (var contact in _founder.Awaited)
             effects.Send(contact, new MembershipDigest(History.Founding.ClusterId, ~Digest));
-        _level.Query(History, State, Peers, effects);
+        foreach (var peer in _level.StartRound(State, Peers)) AnnounceLevel(peer, wantsReply: true, effects);
     }
 
     private MembershipState StateMessage(bool wantsReply, bool withRing) =>

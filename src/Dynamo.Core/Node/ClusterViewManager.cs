@@ -25,6 +25,7 @@ internal sealed class ClusterViewManager : INodeMachine
     private readonly List<(RequestId Request, string Bucket, BucketProperties? Properties)> _pendingChanges = [];
     private readonly Dictionary<RequestId, List<RequestId>> _awaitingWrite = [];
     private readonly List<ConsistentTypeCreation> _creations = [];
+    private readonly List<UpgradeFinalization> _finalizations = [];
     private readonly PropertyRequests _requests;
     private ulong _nextRequest;
 
@@ -78,7 +79,10 @@ internal sealed class ClusterViewManager : INodeMachine
     public Instant Deadline => Instant.Min(
         Instant.Min(HasPendingChanges ? _gossip.NextBroadcastAt : Instant.Never, _requests.Deadline),
         Instant.Min(Instant.Min(Membership.Deadline, _clocks.Deadline),
-            Instant.Min(_detector.Deadline, _gossip.Deadline)));
+            Instant.Min(Instant.Min(_detector.Deadline, _gossip.Deadline), FinalizationDeadline)));
+
+    private Instant FinalizationDeadline =>
+        _finalizations.Count == 0 ? Instant.Never : _finalizations.Min(static request => request.Deadline);
 
     private bool HasPendingChanges => _pendingChanges.Count > 0 || _requests.HasUndecided;
 
@@ -135,6 +139,8 @@ internal sealed class ClusterViewManager : INodeMachine
                 break;
             case MessageRoom.Membership:
                 Membership.OnMessage(from, message, effects);
+                if (message is MembershipDigest digest && FormatLevel.TryRead(digest, out var levels))
+                    foreach (var finalization in _finalizations) finalization.OnAnnouncement(from, levels, now);
                 break;
             case MessageRoom.Clocks:
                 _clocks.OnMessage(from, message, now, effects);
@@ -151,6 +157,7 @@ internal sealed class ClusterViewManager : INodeMachine
         }
 
         AdvanceCreations(now, effects);
+        AdvanceFinalizations(now, effects);
         Publish(effects);
         if (confirmation is not null) effects.Send(from, confirmation);
     }
@@ -169,6 +176,7 @@ internal sealed class ClusterViewManager : INodeMachine
         _requests.OnTime(now, effects);
         if (HasPendingChanges && now >= _gossip.NextBroadcastAt) ApplyPropertyChanges(now, effects);
         AdvanceCreations(now, effects);
+        AdvanceFinalizations(now, effects);
         Publish(effects);
     }
 
@@ -179,6 +187,7 @@ internal sealed class ClusterViewManager : INodeMachine
             if (_awaitingWrite.Remove(request, out var waiting))
                 foreach (var waiter in waiting) OnChangeWritten(waiter, error, now, effects);
         AdvanceCreations(now, effects);
+        AdvanceFinalizations(now, effects);
         Publish(effects);
     }
 
@@ -200,6 +209,15 @@ internal sealed class ClusterViewManager : INodeMachine
     {
         var request = new RequestId(PropertyRequestBit | ++_nextRequest);
         _requests.Add(request, admin, now, effects);
+        return request;
+    }
+
+    /// <summary>Starts a request to finalize an upgrade.</summary>
+    public RequestId FinalizeUpgrade(FinalizeRequest finalize, Instant now, Effects effects)
+    {
+        var request = new RequestId(PropertyRequestBit | ++_nextRequest);
+        _finalizations.Add(new(request, finalize.Level, Membership, _settings, now));
+        AdvanceFinalizations(now, effects);
         return request;
     }
 
@@ -274,6 +292,12 @@ internal sealed class ClusterViewManager : INodeMachine
 
         _creations.RemoveAll(static creation =>
             creation.State is ConsistentTypeCreation.Phase.Created or ConsistentTypeCreation.Phase.Failed);
+    }
+
+    private void AdvanceFinalizations(Instant now, Effects effects)
+    {
+        for (var i = _finalizations.Count - 1; i >= 0; i--)
+            if (_finalizations[i].Advance(Rings, now, effects)) _finalizations.RemoveAt(i);
     }
 
     // The result is cached, because state machines detect a change of properties by reference.

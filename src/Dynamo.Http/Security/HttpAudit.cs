@@ -11,7 +11,7 @@ internal static class HttpAudit
 
     // Only these are logged, because other members and parameters can hold secrets or values.
     private static readonly string[] Members = ["node", "old", "new", "name", "type", "folder"];
-    private static readonly string[] Parameters = ["type", "step", "id", "snapshot"];
+    private static readonly string[] Parameters = ["type", "step", "id", "snapshot", "level"];
 
     /// <summary>Runs a request that requires the administer permission, and logs it however it ends.</summary>
     public static async Task Run(HttpRequestContext ctx, Route route, Func<HttpRequestContext, Route, Task> run)

@@ -90,6 +90,7 @@ internal sealed class Routes(MinuteWindow window)
         new(Administer, 0, 0, VersionReplacement.Run) { AccessesKeys = true, IsRepeated = true };
 
     private readonly Route _versionLimit = new(ReadOrAdminister, 0, 0, VersionLimitEndpoint.Run);
+    private readonly Route _upgrade = new(ReadOrAdminister, 0, 0, UpgradeEndpoint.Run);
     private readonly Route _settings = new(ReadOrSet, 0, 0, SettingsEndpoint.Run);
     private readonly Route _types = new(Read, 0, 0, TypeEndpoints.List);
     private readonly Route _tables = new(Read, 0, 0, TablesEndpoint.Get);
@@ -155,6 +156,7 @@ internal sealed class Routes(MinuteWindow window)
         ["admin", "backup"] => _backup,
         ["admin", "backup", "image"] => _image,
         ["admin", "backup", "snapshot"] => _clusterSnapshot,
+        ["admin", "upgrade"] => _upgrade,
         ["admin", "settings"] => _settings,
         ["admin", "versions", "read"] => _readVersions,
         ["admin", "versions", "merge"] => _mergeVersions,

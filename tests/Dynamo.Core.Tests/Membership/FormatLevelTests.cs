@@ -97,7 +97,8 @@ public class FormatLevelTests
     {
         var cluster = new VirtualCluster(3);
         // Simulates a future release that has activated an unknown level.
-        cluster.Deliver(Second, First, new FormatLevel(FormatLevel.Newest + 1, FormatLevel.Newest + 1, false, 0).ToMessage());
+        var (next, history) = (FormatLevel.Newest + 1, cluster.Machine(First).Membership.History);
+        cluster.Deliver(Second, First, new FormatLevel(next, next, false, FormatLevel.FingerprintOf(history)).ToMessage());
         var response = Assert.IsType<NotReady>(cluster.Put(First, Key.Of("b", "k"), "v"));
         Assert.Contains("older version", response.Reason, StringComparison.Ordinal);
         Restart(cluster, First);

@@ -1,0 +1,131 @@
+using System.CommandLine;
+using Dynamo.Cli.Http;
+using Dynamo.Core;
+
+namespace Dynamo.Cli.Commands;
+
+/// <summary><c>dynamo upgrade status|finalize</c>.</summary>
+internal static class UpgradeCommand
+{
+    private const string Path = "/admin/upgrade";
+
+    private const string StatusDetails = """
+        Queries every member, because one that is down may have stored a finalization that the others have not seen.
+
+        Examples:
+          dynamo upgrade status
+
+        Exit codes:
+          0  every member has reported its protocol level
+          1  some have not, so do not roll back on the basis of this output
+        """;
+
+    private const string FinalizeDetails = """
+        Activates the new version's protocol level, and waits until every member has stored it. No node can return to
+        the previous release afterwards. Every member must be up and run the new version, and no membership change may
+        be in progress. The command is safe to repeat.
+
+        Examples:
+          dynamo upgrade finalize --confirm
+        """;
+
+    private static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(10);
+
+    public static Command Create(Session session) =>
+        new("upgrade", "Show or finalize a rolling upgrade.") { Status(session), Finalization(session) };
+
+    private static DocumentedCommand Status(Session session)
+    {
+        var command = new DocumentedCommand("status", "Show the versions, and whether a rollback is possible.", StatusDetails);
+        session.Bind(command, async (parse, node, cancel) =>
+        {
+            var cluster = await node.Json<ClusterResponse>(NodeClient.ClusterPath, cancel);
+            var connector = new MemberConnector(node, cluster.Self, cluster.Id, session.Access(parse));
+            var report = Report.Of(await Task.WhenAll(cluster.Members.Select(member => Query(member, connector, cancel))));
+            if (session.WantsJson(parse)) session.Terminal.Json(report);
+            else Show(session.Terminal.Text, report);
+            return report.Members.All(static member => member.Error is null) ? ExitCode.Success : ExitCode.Failure;
+        });
+        return command;
+    }
+
+    private static DocumentedCommand Finalization(Session session)
+    {
+        var confirm = new Option<bool>("--confirm") { Description = "Confirm that the upgrade becomes permanent." };
+        var command = new DocumentedCommand("finalize", "Make an upgrade permanent.", FinalizeDetails) { confirm };
+        session.Bind(command, async (parse, node, cancel) =>
+        {
+            if (!parse.GetValue(confirm))
+                throw new CommandFailure(ExitCode.Usage, "A finalized upgrade cannot be rolled back. Add --confirm to proceed.");
+            var status = await node.JsonIfFound(HttpMethod.Get, Path, cancel) ?? throw new CommandFailure(
+                ExitCode.Failure, $"The node at {node.Url.Authority} runs an older version. Upgrade every member first.");
+
+            // During a rollout, the node may still run the release before this command's.
+            var level = Math.Max(FormatLevel.Newest, node.Deserialize<Member>(status, Path).ProtocolLevel ?? 0);
+            var response = await node.Json(HttpMethod.Post, $"{Path}?level={level}", null, cancel);
+            if (session.WantsJson(parse)) session.Terminal.Json(response);
+            else session.Terminal.Text.WriteLine($"The upgrade is finalized: every member has stored protocol level {level}.");
+            return ExitCode.Success;
+        });
+        return command;
+    }
+
+    private static async Task<Member> Query(MemberResponse member, MemberConnector connector, CancellationToken cancel)
+    {
+        try
+        {
+            using var client = (await connector.Connect(member.Name, member.Url, NodeTimeout, cancel)).Client;
+
+            // Releases up to 0.8.0 report their levels only among their other figures.
+            var json = await client.JsonIfFound(HttpMethod.Get, Path, cancel) ?? await client.Json("/admin/node", cancel);
+            var levels = client.Deserialize<Member>(json, Path);
+            var error = levels.ProtocolLevelInUse > 0 ? null : "It does not report the cluster's protocol level.";
+            return levels with { Name = member.Name, Error = error };
+        }
+        catch (CommandFailure failure)
+        {
+            return new Member(member.Name, Error: failure.Message);
+        }
+    }
+
+    private static void Show(TextWriter output, Report report)
+    {
+        foreach (var member in report.Members)
+        {
+            output.WriteLine(member.Error is { } error ? $"{member.Name}: {error}"
+                : $"{member.Name}: {member.Version}, supports protocol level {member.ProtocolLevel}, "
+                    + $"uses {member.ProtocolLevelInUse}");
+        }
+
+        output.WriteLine(report.State switch
+        {
+            "finalized" => "No upgrade is pending, and nodes cannot return to an earlier release.",
+            "pending" => $"The upgrade is not finalized. {Upgrades.Advice}",
+            _ => "No member that responded has finalized the upgrade. "
+                + "If a finalization was attempted, one of the others may have.",
+        });
+        if (report.RollbackTo is { } release) output.WriteLine($"Nodes can return to {release}.");
+        foreach (var feature in report.WaitingFeatures) output.WriteLine($"Waiting for finalization: {feature}");
+    }
+
+    private sealed record Member(
+        string Name = "", string? Version = null, int? ProtocolLevel = null, int? ProtocolLevelInUse = null,
+        string? RollbackTo = null, string[]? WaitingFeatures = null, string? Error = null);
+
+    private sealed record Report(
+        string State, int? ProtocolLevelInUse, string? RollbackTo, string[] WaitingFeatures, Member[] Members)
+    {
+        public static Report Of(Member[] members)
+        {
+            // A level that one member has stored reaches all others.
+            var furthest = members.MaxBy(static member => (member.ProtocolLevelInUse, member.ProtocolLevel))!;
+            var inUse = furthest.ProtocolLevelInUse;
+            var isNewest = inUse >= members.Max(static member => member.ProtocolLevel);
+            var isComplete = members.All(static member => member.Error is null);
+            var state = isNewest && (isComplete || inUse >= FormatLevel.Newest) ? "finalized"
+                : isComplete ? "pending"
+                : "unknown";
+            return new(state, inUse, isComplete ? furthest.RollbackTo : null, furthest.WaitingFeatures ?? [], members);
+        }
+    }
+}

@@ -1,0 +1,31 @@
+namespace Dynamo.Core;
+
+/// <summary>The meaning of a cluster's active protocol level for its operator.</summary>
+internal static class Upgrades
+{
+    /// <summary>The remedy for a feature that waits for finalization.</summary>
+    public const string Advice = "Once every member runs the new version, run 'dynamo upgrade finalize --confirm'.";
+
+    private const string PreviousRelease = "0.8.0";
+    private const int PreviousLevel = 10;
+
+    private static readonly (int Level, string Name)[] Features =
+    [
+        (11, "Sequence numbers that are unique across the shards of new streams"),
+    ];
+
+    /// <summary>Returns whether only a finalization can raise the given level to this release's.</summary>
+    public static bool IsPending(int active) => active is >= FormatLevel.LastAutomatic and < FormatLevel.Newest;
+
+    /// <summary>Returns the release to which a node can return, or null. Level 0 may mean that it is unknown.</summary>
+    public static string? RollbackTarget(int active) => active is > 0 and <= PreviousLevel ? PreviousRelease : null;
+
+    public static IEnumerable<string> WaitingFeatures(int active) =>
+        Features.Where(feature => feature.Level > active).Select(static feature => feature.Name);
+
+    public static IEnumerable<HealthFinding> Findings(int active) => !IsPending(active) ? [] :
+    [
+        new(HealthSeverity.Note, "upgrade_pending", "",
+            "The upgrade is not finalized; 'dynamo upgrade status' shows whether it can be rolled back.", Advice),
+    ];
+}

@@ -1,0 +1,58 @@
+namespace Dynamo.Simulation;
+
+/// <summary>Finalizes an upgrade at a random time, and checks that the previous release could return until then.</summary>
+internal sealed class PendingUpgrade(Simulator simulator)
+{
+    /// <summary>The protocol level of the previous release.</summary>
+    public const int Level = FormatLevel.Newest - 1;
+
+    // The metadata entries that 0.8.0 maintains, up to the first slash or digit. It would let any other go stale.
+    private static readonly string[] ReleasedEntries =
+    [
+        "accepts", "addresses", "backup", "clean-stop", "compared", "discarded", "diverged", "founding", "group",
+        "groups-drained", "handled-discards", "identity", "level", "link-contexts", "marks", "membership", "properties",
+        "reaped", "replica-", "restored-at", "rolled-back-at", "settled", "stay", "unfilled", "voter", "watch",
+    ];
+
+    private bool _isRequested;
+
+    /// <summary>Whether a request has succeeded.</summary>
+    public bool IsFinalized { get; private set; }
+
+    /// <summary>Returns whether the previous release maintains a metadata entry.</summary>
+    private static bool IsReleasedEntry(string name) =>
+        ReleasedEntries.Contains(string.Concat(name.TakeWhile(static c => c != '/' && !char.IsAsciiDigit(c))));
+
+    /// <summary>Schedules requests, the first of them within <paramref name="limit"/>, until one succeeds.</summary>
+    public void Schedule(TimeSpan limit, Prng random) => simulator.After(
+        random.Below((int)limit.TotalMicroseconds), () =>
+        {
+            _isRequested = true;
+            var node = simulator.Nodes[random.Below(simulator.Nodes.Count)];
+            simulator.Request(node, new FinalizeRequest(FormatLevel.Newest), outcome =>
+            {
+                IsFinalized = outcome is Finalized;
+                if (!IsFinalized) Schedule(TimeSpan.FromSeconds(10), random);
+            });
+        });
+
+    /// <exception cref="InvalidOperationException">The previous release would not understand the effect.</exception>
+    public void Check(SimulatedNode node, Effect effect)
+    {
+        if (IsFinalized) return;
+        var novelty = effect switch
+        {
+            Effect.Send { Message: var message } when message.Describe().Level > Level => message.GetType().Name,
+            Effect.Write write => write.Changes.OfType<StoreChange.PutCell>()
+                .Select(static entry => entry.Name).FirstOrDefault(static name => !IsReleasedEntry(name)),
+            _ => null,
+        };
+        var rings = node.Machine!.Membership.State;
+
+        // Initial members that have all lost their disks are a new cluster.
+        if (rings.SpokenLevel > Level && rings.Settled.Number == 0 && node.Incarnation > 0) _isRequested = true;
+        if (rings.SpokenLevel > Level) novelty ??= $"level {rings.SpokenLevel}";
+        if (novelty is not null && !_isRequested)
+            throw new InvalidOperationException($"{node.Name} uses {novelty} before the upgrade is finalized.");
+    }
+}
