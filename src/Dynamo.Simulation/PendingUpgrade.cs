@@ -1,3 +1,5 @@
+using Dynamo.Core;
+
 namespace Dynamo.Simulation;
 
 /// <summary>Finalizes an upgrade at a random time, and checks that the previous release could return until then.</summary>

@@ -1,4 +1,6 @@
 using System.CommandLine;
+using System.Net;
+using System.Text.Json.Nodes;
 using Dynamo.Cli.Http;
 using Dynamo.Core;
 
@@ -36,12 +38,14 @@ internal static class UpgradeCommand
 
     private static DocumentedCommand Status(Session session)
     {
-        var command = new DocumentedCommand("status", "Show the versions, and whether a rollback is possible.", StatusDetails);
+        var command = new DocumentedCommand(
+            "status", "Show the versions, and whether a rollback is possible.", StatusDetails);
         session.Bind(command, async (parse, node, cancel) =>
         {
             var cluster = await node.Json<ClusterResponse>(NodeClient.ClusterPath, cancel);
             var connector = new MemberConnector(node, cluster.Self, cluster.Id, session.Access(parse));
-            var report = Report.Of(await Task.WhenAll(cluster.Members.Select(member => Query(member, connector, cancel))));
+            var members = await Task.WhenAll(cluster.Members.Select(member => Query(member, connector, cancel)));
+            var report = Report.Of(members);
             if (session.WantsJson(parse)) session.Terminal.Json(report);
             else Show(session.Terminal.Text, report);
             return report.Members.All(static member => member.Error is null) ? ExitCode.Success : ExitCode.Failure;
@@ -56,15 +60,15 @@ internal static class UpgradeCommand
         session.Bind(command, async (parse, node, cancel) =>
         {
             if (!parse.GetValue(confirm))
-                throw new CommandFailure(ExitCode.Usage, "A finalized upgrade cannot be rolled back. Add --confirm to proceed.");
-            var status = await node.JsonIfFound(HttpMethod.Get, Path, cancel) ?? throw new CommandFailure(
+                throw new CommandFailure(ExitCode.Usage, "Finalizing cannot be undone. Add --confirm to proceed.");
+            var status = await ReadStatus(node, cancel) ?? throw new CommandFailure(
                 ExitCode.Failure, $"The node at {node.Url.Authority} runs an older version. Upgrade every member first.");
 
             // During a rollout, the node may still run the release before this command's.
             var level = Math.Max(FormatLevel.Newest, node.Deserialize<Member>(status, Path).ProtocolLevel ?? 0);
             var response = await node.Json(HttpMethod.Post, $"{Path}?level={level}", null, cancel);
             if (session.WantsJson(parse)) session.Terminal.Json(response);
-            else session.Terminal.Text.WriteLine($"The upgrade is finalized: every member has stored protocol level {level}.");
+            else session.Terminal.Text.WriteLine($"Finalized. Every member has stored protocol level {level}.");
             return ExitCode.Success;
         });
         return command;
@@ -77,7 +81,7 @@ internal static class UpgradeCommand
             using var client = (await connector.Connect(member.Name, member.Url, NodeTimeout, cancel)).Client;
 
             // Releases up to 0.8.0 report their levels only among their other figures.
-            var json = await client.JsonIfFound(HttpMethod.Get, Path, cancel) ?? await client.Json("/admin/node", cancel);
+            var json = await ReadStatus(client, cancel) ?? await client.Json("/admin/node", cancel);
             var levels = client.Deserialize<Member>(json, Path);
             var error = levels.ProtocolLevelInUse > 0 ? null : "It does not report the cluster's protocol level.";
             return levels with { Name = member.Name, Error = error };
@@ -86,6 +90,13 @@ internal static class UpgradeCommand
         {
             return new Member(member.Name, Error: failure.Message);
         }
+    }
+
+    // Returns null if the node is too old to have the route.
+    private static async Task<JsonNode?> ReadStatus(NodeClient node, CancellationToken cancel)
+    {
+        using var probe = await node.SendUnchecked(HttpMethod.Get, Path, "", cancel);
+        return probe.StatusCode == HttpStatusCode.NotFound ? null : await node.Json(Path, cancel);
     }
 
     private static void Show(TextWriter output, Report report)

@@ -16,6 +16,9 @@ internal sealed class UpgradeFinalization(
     // An older announcement may come from a process that has since been replaced by the previous release.
     private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(2);
 
+    // Announcements carry no request id, and the first ones may have been sent before the request.
+    private static readonly TimeSpan TransitTime = TimeSpan.FromSeconds(1);
+
     private readonly SortedDictionary<NodeId, (FormatLevel Levels, Instant At)> _announcements = [];
     private Phase _phase;
 
@@ -26,7 +29,10 @@ internal sealed class UpgradeFinalization(
 
     private IEnumerable<NodeId> Members => membership.Peers.Where(membership.State.Settled.HasMember);
 
-    public void OnAnnouncement(NodeId from, FormatLevel levels, Instant now) => _announcements[from] = (levels, now);
+    public void OnAnnouncement(NodeId from, FormatLevel levels, Instant now)
+    {
+        if (_phase != Phase.Checking || now >= startedAt + TransitTime) _announcements[from] = (levels, now);
+    }
 
     /// <summary>Makes the transition that is due, if any; returns true once it has responded.</summary>
     public bool Advance(RingState rings, Instant now, Effects effects)

@@ -63,7 +63,7 @@ public class FinalizationTests
         var cluster = Upgraded(3);
         cluster.Kill(Third);
         var outcomes = cluster.Begin(First, Request);
-        cluster.Run(TimeSpan.FromSeconds(1));
+        cluster.Run(TimeSpan.FromSeconds(2));
         cluster.Kill(Second);
         cluster.Run(TimeSpan.FromSeconds(3));
         cluster.Start(Third);

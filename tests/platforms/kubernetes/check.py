@@ -77,6 +77,13 @@ def install():
     until("the table is active", lambda: tables.dynamodb(*admin, "DescribeTable")["Table"]["TableStatus"] == "ACTIVE")
 
 
+def finalize():
+    step("Finalizing, which has no effect on a new cluster")
+    assert "dynamo-finalize" not in run(f"helm template {RELEASE} --set upgrade.finalize=0.1.0")
+    run(f"helm upgrade {RELEASE} --set upgrade.finalize=true")
+    assert kubelet.nodes()["dynamo-0"].has_logged("POST /admin/upgrade"), "The finalization was not audited."
+
+
 def scrape():
     step("Scraping as the monitor specifies")
     [endpoint] = api.list("podmonitors", "monitoring.coreos.com")[0]["spec"]["podMetricsEndpoints"]
@@ -199,6 +206,7 @@ api = ControlPlane(work, logs)
 validate()
 kubelet = Kubelet(api, app, work, logs)
 install()
+finalize()
 scrape()
 load = Load(kubelet, SECRET)
 load.start()
