@@ -43,6 +43,8 @@ public sealed class RottenValuesTests : IDisposable
             Build();
         }
 
+        // The replica does this when a scrub reports the row.
+        trees.Doubt();
         Assert.Equal([1, 3], Listed());
         var repaired = StoredBytes(2, new byte[5000]);
         trees.OnChange(KeyOf(2), repaired.Record, repaired.Record);

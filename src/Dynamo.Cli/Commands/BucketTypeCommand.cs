@@ -30,22 +30,23 @@ internal static class BucketTypeCommand
         Acknowledged writes may be lost and deleted keys may return. Partitions that have a majority are not changed,
         so a transaction may be kept in part.
 
-        If any partition is reopened, the type's change logs start again. Every table then gets a new stream, and loses
-        its recovery window, even one that a restored backup contains. Table backups and deleted tables are kept.
+        A table whose items or change log may be in a reopened partition gets a new stream, and loses its recovery
+        window, even one that a restored backup contains. Table backups and deleted tables are kept.
         Global indexes are backfilled again, and reject queries until 'dynamo status' shows that this has ended.
 
         Every member must be up, so first restart, replace or remove the lost nodes. The command is also needed after
         'dynamo restore --from BACKUP --data DIRECTORY --whole-cluster'. It waits until the members have merged their
         rows, which takes longer the more they store. If you interrupt it, run it again; that also accepts any loss
-        that has occurred since. Until it ends, start no member with an empty data directory: the merge may then finish
-        without that member's rows.
+        that has occurred since. If a data directory returns that a merge has missed, its node keeps the rows, and
+        this command merges them.
 
         Examples:
           dynamo bucket-type accept-loss accounts --confirm
 
         Exit codes:
           0  every partition of the type serves requests
-          1  the type is not consistent, or a partition has lost its majority again during the merge
+          1  the type is not consistent, or the merge cannot finish: a store is damaged or was replaced, copying has
+             stalled, or a partition has lost its majority again
           4  a member is down, or some partitions are still unavailable
         """;
 

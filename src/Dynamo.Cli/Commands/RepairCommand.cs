@@ -1,16 +1,19 @@
 using System.CommandLine;
+using System.Text.Json.Serialization;
 using Dynamo.Cli.Http;
+using Dynamo.Core;
 using Spectre.Console;
 
 namespace Dynamo.Cli.Commands;
 
 internal static class RepairCommand
 {
-    private const string Summary = "Run anti-entropy now: compare replicas and repair differences.";
+    private const string Summary = "Verify the stored rows, compare the replicas, and repair what differs.";
 
     private const string Details = """
-        Replicas of the same keys are compared and merged. Nodes do this periodically; use this command to do it
-        immediately, for example after replacing a disk, restoring a backup or losing hints.
+        Each node scrubs its store: it reads every row of its buckets and tables at the background rate, and replaces
+        corrupt ones from other replicas. Replicas of the same keys are compared and merged. Nodes do both periodically;
+        use this command to do it now, for example before replacing a disk, or after restoring a backup.
 
         The keys of consistent types are copied by their consensus groups instead. The command also waits for those.
 
@@ -19,16 +22,20 @@ internal static class RepairCommand
 
         Examples:
           dynamo repair                 repair all nodes and wait
-          dynamo repair node2           compare node2's partitions with their other replicas
+          dynamo repair node2           scrub node2, and compare its partitions with their other replicas
+          dynamo repair --before-replacing node2
           dynamo repair --no-wait       start it; check later with 'curl http://127.0.0.1:8098/admin/repair'
           dynamo repair --json          print one JSON object per node at the end
 
         Exit codes:
-          0  every node has finished (with --no-wait: started), and every comparison succeeded
-          1  a comparison failed, an unreachable replica was skipped, or a consistent type is incomplete
+          0  every node has finished (with --no-wait: started), every row is intact, and every comparison succeeded
+          1  rows are unreadable or still corrupt, a comparison failed, an unreachable replica was skipped, or a
+             consistent type is incomplete
           3  a node did not respond
           4  a node reported that it is unavailable
         """;
+
+    private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(10);
 
     public static Command Create(Session session)
     {
@@ -44,26 +51,44 @@ internal static class RepairCommand
                 result.AddError($"'{token.Value}' is neither an option of repair nor a node name.");
         });
         var noWait = new Option<bool>("--no-wait") { Description = "Start the repair without waiting for it to finish." };
-        var command = new DocumentedCommand("repair", Summary, Details) { names, noWait };
+        var beforeReplacing = new Option<string>("--before-replacing")
+        {
+            Description = "Scrub all nodes but this one, whose disk is to be replaced. Failed comparisons are ignored.",
+            HelpName = "NODE",
+        };
+        var command = new DocumentedCommand("repair", Summary, Details) { names, noWait, beforeReplacing };
         session.Bind(command, async (parse, node, cancel) =>
         {
             var cluster = await node.Json<ClusterResponse>("/admin/cluster", cancel);
             var members = new MemberConnector(node, cluster.Self, cluster.Id, session.Access(parse));
-            List<NodeRepair> repairs = [.. SelectMembers(cluster, parse.GetValue(names) ?? []).Select(m => new NodeRepair(m, members))];
+            var (named, replaced) = (parse.GetValue(names) ?? [], parse.GetValue(beforeReplacing));
+            var selected = replaced is null ? SelectMembers(cluster, named) : OtherMembers(cluster, named, replaced);
+            List<NodeRepair> repairs =
+                [.. selected.Select(m => new NodeRepair(m, members) { NeedsOnlyScrub = replaced is not null })];
             var (terminal, json, waits) = (session.Terminal, session.WantsJson(parse), !parse.GetValue(noWait));
             await (!waits ? Task.WhenAll(repairs.Select(r => r.Begin(cancel)))
-                : json || !terminal.IsInteractive ? Task.WhenAll(repairs.Select(r => r.Run(static _ => { }, cancel)))
-                : Watch(terminal, repairs, cancel));
+                : json ? Task.WhenAll(repairs.Select(r => r.Run(static _ => { }, cancel)))
+                : terminal.IsInteractive ? Watch(terminal, repairs, cancel)
+                : Log(terminal, repairs, cancel));
+
+            // A voter that cannot rebuild a corrupt row copies its group again, so the groups come first.
+            var safety = new SafetyClient(node, session.Access(parse));
+            IReadOnlyList<SafetyFinding> problems = [];
+            if (waits && repairs.Max(static r => r.Code) <= ExitCode.Failure)
+            {
+                var hasCorruptRows = repairs.Exists(static r => r.Scrub?.CorruptLeft > 0);
+                problems = await AwaitGroups();
+                await Task.WhenAll(repairs.Select(r => r.AwaitCorruptRows(cancel)));
+                if (hasCorruptRows) problems = await AwaitGroups();
+            }
 
             if (json) repairs.ForEach(r => terminal.Json(Document(r)));
             else Show(terminal, repairs, waits);
-            var code = repairs.Max(static r => r.Code);
-            if (!waits || code > ExitCode.Failure) return code;
-
-            var problems = await new SafetyClient(node, session.Access(parse)).AwaitGroups(
-                name => repairs.Exists(r => r.Name == name), json ? static _ => { } : terminal.Text.WriteLine, cancel);
             foreach (var problem in problems) terminal.Error.WriteLine(problem.ToString());
-            return problems.Count > 0 ? ExitCode.Failure : code;
+            return Math.Max(repairs.Max(static r => r.Code), problems.Count > 0 ? ExitCode.Failure : ExitCode.Success);
+
+            Task<IReadOnlyList<SafetyFinding>> AwaitGroups() => safety.AwaitGroups(
+                name => repairs.Exists(r => r.Name == name), json ? static _ => { } : terminal.Text.WriteLine, cancel);
         });
         return command;
     }
@@ -77,6 +102,23 @@ internal static class RepairCommand
         return names.Length == 0 ? cluster.Members : cluster.Members.Where(m => names.Contains(m.Name));
     }
 
+    private static List<MemberResponse> OtherMembers(ClusterResponse cluster, string[] names, string replaced)
+    {
+        if (names.Length > 0)
+            throw new CommandFailure(ExitCode.Usage, "--before-replacing selects all other nodes; omit NODE.");
+        return cluster.Members.Except(SelectMembers(cluster, [replaced])).ToList() is [_, ..] others ? others
+            : throw new CommandFailure(ExitCode.Failure, $"{replaced} is the only member. Back it up instead.");
+    }
+
+    private static async Task Log(Terminal terminal, List<NodeRepair> repairs, CancellationToken cancel)
+    {
+        var all = Task.WhenAll(repairs.Select(r => r.Run(static _ => { }, cancel)));
+        while (await Task.WhenAny(all, Task.Delay(ProgressInterval, CancellationToken.None)) != all)
+            await terminal.Text.WriteLineAsync(
+                string.Join(", ", repairs.Select(static r => $"{r.Name} {r.Fraction:P0}")));
+        await all;
+    }
+
     private static Task Watch(Terminal terminal, List<NodeRepair> repairs, CancellationToken cancel) => terminal.Pretty
         .Progress()
         .Columns(
@@ -84,27 +126,28 @@ internal static class RepairCommand
         .StartAsync(bars => Task.WhenAll(repairs.Select(repair =>
         {
             var bar = bars.AddTask(Markup.Escape(repair.Name));
-            return repair.Run(
-                r =>
-                {
-                    bar.MaxValue = Math.Max(1, r.Pairs);
-                    bar.Value = r.IsFinished ? bar.MaxValue : r.Pairs - r.Left;
-                },
-                cancel);
+            return repair.Run(r => bar.Value = r.Fraction * bar.MaxValue, cancel);
         }).ToList()));
 
     private static void Show(Terminal terminal, List<NodeRepair> repairs, bool waited)
     {
         var table = new Table().RoundedBorder()
-            .AddColumns("node", "pairs", "left", "keys repaired", "failed", "left out");
+            .AddColumns("node", "pairs", "left", "keys repaired", "failed", "left out", "rows", "corrupt");
         foreach (var repair in repairs)
             table.AddRow(
                 Markup.Escape(repair.Name), $"{repair.Pairs}", $"{repair.Left}", $"{repair.KeysRepaired}",
-                $"{repair.Failed}", $"{repair.Skipped}");
+                $"{repair.Failed}", $"{repair.Skipped}", $"{repair.Scrub?.Rows}", $"{repair.Scrub?.Corrupt}");
         terminal.Pretty.Write(table);
         foreach (var repair in repairs)
         {
             if (repair.Error is { } error) Report(repair, error);
+            if (waited && repair.Scrub is { Failed: > 0 and var failed, Error: var cause })
+                Report(repair, $"{failed} partitions could not be verified: {cause} {ScrubProgress.FailureRemedy}");
+            if (waited && repair.Scrub?.CorruptLeft is > 0 and var left)
+                Report(repair, $"{left} rows are still corrupt. {ScrubProgress.CorruptionRemedy}");
+            if (repair is { IsFinished: true, Scrub: null })
+                terminal.Text.WriteLine($"{repair.Name} did not verify its rows, which needs version 0.9.0 or later.");
+            if (repair.NeedsOnlyScrub) continue;
             if (repair.Failed > 0)
                 Report(repair, $"{repair.Failed} comparisons failed; check the storage of this node and the other replicas.");
             if (repair.Skipped > 0)
@@ -116,15 +159,11 @@ internal static class RepairCommand
         void Report(NodeRepair repair, string message) => terminal.Error.WriteLine($"{repair.Name}: {message}");
     }
 
-    private static object Document(NodeRepair repair) => new
-    {
-        repair.Name,
-        Finished = repair.IsFinished,
-        repair.Pairs,
-        PairsLeft = repair.Left,
-        repair.KeysRepaired,
-        repair.Failed,
-        LeftOut = repair.Skipped,
-        repair.Error,
-    };
+    private static RepairResult Document(NodeRepair repair) => new(
+        repair.Name, repair.IsFinished, repair.Pairs, repair.Left, repair.KeysRepaired, repair.Failed, repair.Skipped,
+        repair.Error, repair.Scrub);
+
+    private sealed record RepairResult(
+        string Name, bool Finished, int Pairs, int PairsLeft, long KeysRepaired, long Failed, long LeftOut,
+        string? Error, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ScrubProgress? Scrub);
 }

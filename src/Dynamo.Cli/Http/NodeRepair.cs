@@ -1,3 +1,6 @@
+using System.Diagnostics;
+using Dynamo.Core;
+
 namespace Dynamo.Cli.Http;
 
 /// <summary>Starts a repair on one node and tracks its progress.</summary>
@@ -10,6 +13,9 @@ internal sealed class NodeRepair(MemberResponse member, MemberConnector members)
 
     // A large node is polled for hours, so a single failed poll must not end the wait.
     private static readonly TransientRetry Retry = new(TimeSpan.FromSeconds(3));
+
+    // The time for which the number of corrupt rows may stand still.
+    private static readonly TimeSpan RowRepairTimeout = TimeSpan.FromSeconds(15);
     private RepairStatusResponse? _initial;
     private RepairStatusResponse? _latest;
 
@@ -20,13 +26,28 @@ internal sealed class NodeRepair(MemberResponse member, MemberConnector members)
     public int Pairs => _initial?.PairsOfRepair ?? 0;
 
     /// <summary>Pairs that are still to be compared; never more than <see cref="Pairs"/>.</summary>
-    public int Left => Math.Min(_latest?.PairsLeft ?? 0, Pairs);
+    public int Left => IsFinished ? 0 : Math.Min(_latest?.PairsLeft ?? 0, Pairs);
 
     /// <summary>The number of keys repaired since the start.</summary>
     public long KeysRepaired => Since(static response => response.KeysRepaired);
 
     /// <summary>The number of comparisons that failed because of a storage error or an unresponsive owner.</summary>
     public long Failed => Since(static response => response.Failed);
+
+    /// <summary>The scrub, with its counts since the start; null if the node's release does not scrub.</summary>
+    public ScrubProgress? Scrub => _latest?.Scrub is not { } scrub ? null : scrub with
+    {
+        Rows = Since(static response => response.Scrub?.Rows ?? 0),
+        Corrupt = Since(static response => response.Scrub?.Corrupt ?? 0),
+    };
+
+    /// <summary>Whether only the scrub counts, because comparisons with a failing disk are expected to fail.</summary>
+    public bool NeedsOnlyScrub { get; init; }
+
+    /// <summary>The part of the comparisons and of the scrub that is done, from 0 to 1.</summary>
+    public double Fraction => IsFinished ? 1 : Math.Min(
+        Pairs == 0 ? 1 : 1 - ((double)Left / Pairs),
+        Scrub is { Partitions: > 0 } scrub ? 1 - ((double)scrub.PartitionsLeft / scrub.Partitions) : 1);
 
     /// <summary>Whether the node has reported that no pairs are left.</summary>
     public bool IsFinished { get; private set; }
@@ -56,13 +77,37 @@ internal sealed class NodeRepair(MemberResponse member, MemberConnector members)
         onProgress(this);
         while (!IsFinished)
         {
-            await Task.Delay(PollInterval, cancel);
-            Update(await Retry.Try(attempt => node.Json<RepairStatusResponse>("/admin/repair", attempt), cancel));
+            await Poll(node, cancel);
             onProgress(this);
         }
 
-        if (Failed > 0 || Skipped > 0) Code = ExitCode.Failure;
+        if (Scrub?.Failed > 0 || (!NeedsOnlyScrub && (Failed > 0 || Skipped > 0))) Code = ExitCode.Failure;
+        if (NeedsOnlyScrub && Scrub is null)
+            throw new CommandFailure(ExitCode.Failure, "The node cannot scrub. Upgrade it to version 0.9.0 or later.");
     }, cancel);
+
+    /// <summary>Waits while the corrupt rows that the scrub has found are being repaired.</summary>
+    public async Task AwaitCorruptRows(CancellationToken cancel)
+    {
+        if (Error is not null || Scrub is not { CorruptLeft: > 0 }) return;
+        await Query(async node =>
+        {
+            var progressAt = Stopwatch.GetTimestamp();
+            while (Scrub?.CorruptLeft is > 0 and var left && Stopwatch.GetElapsedTime(progressAt) < RowRepairTimeout)
+            {
+                await Poll(node, cancel);
+                if (Scrub?.CorruptLeft < left) progressAt = Stopwatch.GetTimestamp();
+            }
+
+            if (Scrub?.CorruptLeft > 0) Code = ExitCode.Failure;
+        }, cancel);
+    }
+
+    private async Task Poll(NodeClient node, CancellationToken cancel)
+    {
+        await Task.Delay(PollInterval, cancel);
+        Update(await Retry.Try(attempt => node.Json<RepairStatusResponse>("/admin/repair", attempt), cancel));
+    }
 
     private async Task Begin(NodeClient node, CancellationToken cancel) =>
         Update(await node.Json<RepairStatusResponse>(HttpMethod.Post, "/admin/repair", cancel));
@@ -83,11 +128,11 @@ internal sealed class NodeRepair(MemberResponse member, MemberConnector members)
     private void Update(RepairStatusResponse response)
     {
         _initial ??= response;
-        // PairsOfRepair drops to 0 only if the process has restarted.
-        if (response.PairsOfRepair == 0 && Pairs > 0)
+        // These drop only if the process has restarted. A node without peers has no pairs.
+        if ((response.PairsOfRepair == 0 && Pairs > 0) || response.Scrub?.Rows < _latest?.Scrub?.Rows)
             throw new CommandFailure(ExitCode.Failure, "The node restarted during the repair. Run the repair again.");
         _latest = response;
-        IsFinished = response.PairsLeft == 0;
+        IsFinished |= response.PairsLeft == 0;
     }
 
     private long Since(Func<RepairStatusResponse, long> count) =>
@@ -96,4 +141,5 @@ internal sealed class NodeRepair(MemberResponse member, MemberConnector members)
 
 /// <summary><c>/admin/repair</c>: a node's anti-entropy totals since it started, and its remaining work.</summary>
 internal sealed record RepairStatusResponse(
-    string Name, int Pairs, int PairsOfRepair, int PairsLeft, long Exchanges, long Failed, long KeysRepaired);
+    string Name, int Pairs, int PairsOfRepair, int PairsLeft, long Exchanges, long Failed, long KeysRepaired,
+    ScrubProgress? Scrub = null);

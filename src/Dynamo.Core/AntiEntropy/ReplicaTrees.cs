@@ -11,8 +11,8 @@ namespace Dynamo.Core;
 /// </code>
 /// During a build, a write at or below the scan's cursor updates the tree and any other is left to the scan, so the
 /// result is exact. A clean stop saves the trees, and an empty partition has none. A build reads only version
-/// metadata. Periodically, and after corruption is found, a throttled build reads the values too in order to verify
-/// them. A corrupt key is excluded from trees and leaf listings until it is rewritten, so an exchange repairs it.
+/// metadata. After a read or the <see cref="Scrubber"/> has found corruption, a throttled build reads the values
+/// too. A corrupt key is excluded from trees and leaf listings until it is rewritten, so an exchange repairs it.
 /// Each n_val has its own tree because it has its own set of owners. Keys that are not replicated across clusters are
 /// in a separate local-only tree: a linked cluster sees the tree without them, and local owners see the sum of both.
 /// The callback <paramref name="seen"/> receives each row that a build scans.
@@ -65,7 +65,7 @@ public sealed partial class ReplicaTrees(
     private Key? _cursor;
     private Instant _nextScan;
     private Instant _budgetAllowsAt, _copiesUntil;
-    private Instant _verifyAt = Instant.Never;
+    private Instant _expiresAt = Instant.Never;
     private int _failedScans;
 
     // Set by the first request after a failed scan, so that the failure is reported however late that request comes.
@@ -203,8 +203,7 @@ public sealed partial class ReplicaTrees(
     {
         if (_view is null) return new TreeGetReply(get.Id, TreeStatus.Building, []);
         // Expire the trees only on a request for the root, which is the start of an exchange.
-        if (_state == State.Ready && get.Level == 0 && now >= _verifyAt)
-            Doubt();
+        if (_state == State.Ready && get.Level == 0 && now >= _expiresAt) Drop();
         if (_state == State.None && _failedScans == MaxFailedScans)
         {
             if (_retryAt == Instant.Never) _retryAt = now + RetryAfterFailure;
@@ -288,9 +287,8 @@ public sealed partial class ReplicaTrees(
     {
         _state = State.Ready;
         _failedScans = 0;
-        // A random first delay staggers the partitions, and eventually verifies all even if the node restarts often.
-        if (_isVerifying) _verifyAt = now + settings.TreeExpiry;
-        else if (_verifyAt == Instant.Never) _verifyAt = now + (settings.TreeExpiry * Jitter(now));
+        // A random first delay staggers the partitions.
+        _expiresAt = now + (settings.TreeExpiry * (_expiresAt == Instant.Never ? Jitter(now) : 1));
         _isVerifying = false;
         HasScanned = true;
         if (_isRebuildQueued) Renew(now);

@@ -73,6 +73,13 @@ public sealed class SyncSchedule(NodeSettings settings, Prng random)
         foreach (var pair in _pairs) Hurry(pair, now);
     }
 
+    /// <summary>Makes the pairs of one partition urgent.</summary>
+    internal void HurryAll(PartitionId partition, Instant now)
+    {
+        foreach (var pair in _pairs)
+            if (pair.Partition == partition) Hurry(pair, now);
+    }
+
     /// <summary>Returns the next pair that is due, or null. Pairs with an unreachable peer are skipped.</summary>
     public SyncPair? Take(ClusterView view, Instant now)
     {

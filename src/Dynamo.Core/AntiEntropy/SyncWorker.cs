@@ -26,6 +26,7 @@ public sealed class SyncWorker : INodeMachine
     private readonly RefillList _refills = new();
     private readonly CopyQueue _copies;
     private readonly LinkWorker _link;
+    private readonly Scrubber? _scrubber;
     private ulong _nextId;
     private ClusterView? _view;
     private SyncExchange? _exchange;
@@ -68,11 +69,13 @@ public sealed class SyncWorker : INodeMachine
         TransferRate = () => settings.MaxTransferRate;
         _copies = new CopyQueue(self, () => TransferRate(), () => new RequestId(++_nextId));
         _link = new LinkWorker(self, settings, new Prng(random.Next()), store, contexts);
+        if (store is not null) _scrubber = new Scrubber(store, settings.TreeExpiry, _share, () => ++_nextId, Compare);
     }
 
     /// <summary>The time at which <see cref="OnTime"/> must be called. Earlier calls have no effect.</summary>
     public Instant Deadline => Instant.Min(
-        Instant.Min(_link.Deadline, _copies.Deadline), Instant.Min(_restoration?.Deadline ?? Instant.Never, NextStep));
+        Instant.Min(Instant.Min(_link.Deadline, _copies.Deadline), _scrubber?.Deadline ?? Instant.Never),
+        Instant.Min(_restoration?.Deadline ?? Instant.Never, NextStep));
 
     /// <summary>The source of the node's <see cref="BackgroundPace.TransferRate"/>.</summary>
     internal Func<double> TransferRate { private get; init; }
@@ -95,7 +98,10 @@ public sealed class SyncWorker : INodeMachine
         Pairs = _schedule.Pairs,
         PairsOfRepair = _repairPairs,
         TransfersLeft = _transfers.Left,
-        PairsLeft = _schedule.Urgent + (_exchange is null ? 0 : 1),
+        Scrub = _scrubber?.Progress,
+
+        // The scrub may yet find a pair to compare again.
+        PairsLeft = Math.Max(_schedule.Urgent + (_exchange is null ? 0 : 1), _scrubber?.IsRequested == true ? 1 : 0),
     };
 
     /// <summary>The number of exchanges that a ring change still requires.</summary>
@@ -106,6 +112,7 @@ public sealed class SyncWorker : INodeMachine
     void INodeMachine.OnView(ClusterView view, Instant now, Effects effects)
     {
         _link.OnView(view, now, effects);
+        _scrubber?.OnView(view, now, effects);
         OnView(view, Store, now, effects);
     }
 
@@ -136,12 +143,13 @@ public sealed class SyncWorker : INodeMachine
         ReportProgress(effects);
     }
 
-    /// <summary>Starts a full repair of all replica pairs, and returns their number.</summary>
+    /// <summary>Starts a scrub and a repair of all replica pairs, and returns their number.</summary>
     public int Repair(Instant now)
     {
         // A repair often follows a network partition, in which the current exchange's response may have been lost.
         if (_exchange is not null) _timeoutAt = Instant.Min(_timeoutAt, now + ResponseTimeoutOnRepair);
         _schedule.HurryAll(now);
+        _scrubber?.Request(now);
         _totalAtRepairStart = _total;
         return _repairPairs = _schedule.Pairs;
     }
@@ -186,7 +194,9 @@ public sealed class SyncWorker : INodeMachine
     /// <summary>Handles timeouts and starts the next exchange if one is due.</summary>
     public void OnTime(Instant now, Effects effects)
     {
+        _scrubber?.OnTime(now, effects);
         if (_view is null) return;
+        if (_totalAtRepairStart is not null) ReportProgress(effects);
         _link.OnTime(now, effects);
         _restoration?.OnTime(now, effects);
         CheckRestoreFinished(now);
@@ -240,6 +250,8 @@ public sealed class SyncWorker : INodeMachine
 
         return null;
     }
+
+    private void Compare(PartitionId partition, Instant now) => _schedule.HurryAll(partition, now);
 
     private bool IsHandover(SyncPair pair) => _transfers.Contains(pair) && !_transfers.IsGain(pair)
         && !_view!.Ring.PreferenceList(pair.Partition, pair.NVal).Contains(_self);
@@ -334,6 +346,7 @@ public sealed class SyncWorker : INodeMachine
         if (_transfers.Left is var left && left != _reportedTransfersLeft)
             effects.Observe(new Observation.TransfersLeft(_reportedTransfersLeft = left));
         if (_totalAtRepairStart is not { } began || _exchange is not null || _schedule.Urgent > 0) return;
+        if (_scrubber?.IsRequested == true) return;
         _totalAtRepairStart = null;
         effects.Observe(new Observation.RepairEnded(_repairPairs, _total.KeysRepaired - began.KeysRepaired, _total.Failed - began.Failed));
     }
@@ -383,4 +396,6 @@ public sealed record SyncProgress
     public long Failed { get; init; }
 
     public long KeysRepaired { get; init; }
+
+    internal ScrubProgress? Scrub { get; init; }
 }

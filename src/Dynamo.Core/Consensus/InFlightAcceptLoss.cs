@@ -3,7 +3,8 @@ namespace Dynamo.Core;
 /// <summary>An administrator's request to accept a loss, which <see cref="LossRecovery"/> executes.</summary>
 /// <remarks>
 /// A loss can remove pages of change logs. Before the recovery forces a group, it may therefore respond with a new
-/// <see cref="LogExtent.Generation"/> as the version. This request stores that, and has the recovery continue.
+/// <see cref="LogExtent.Generation"/> as the version, and its scope as the context. This request stores those, and has
+/// the recovery continue.
 /// </remarks>
 internal sealed class InFlightAcceptLoss(CoordinatingNode node, RequestOrigin origin, AcceptLossRequest request)
     : InFlightCalls(node, origin, "accept_loss", request.Timeout)
@@ -16,10 +17,8 @@ internal sealed class InFlightAcceptLoss(CoordinatingNode node, RequestOrigin or
     {
         base.OnMessage(from, message, now, effects);
         if (from != Node.Self || message is not ForwardReply reply || Result is not null) return;
-        if (reply.Outcome is Stored { Version: not 0 and var generation })
-            StoreGeneration(new(OperationKind.Swap, WriteCondition.Absent, Value: LogGeneration.Encode(generation)));
-        else
-            Result = reply.Outcome;
+        if (reply.Outcome is Stored { Version: not 0 } generation) StoreGeneration(generation, Record.Empty);
+        else Result = reply.Outcome;
     }
 
     protected override void Begin()
@@ -37,16 +36,19 @@ internal sealed class InFlightAcceptLoss(CoordinatingNode node, RequestOrigin or
 
     // Unlike a plain write, a compare-and-set that is delayed cannot replace the generation of a later loss.
     // It may outlast the request, so that the next one can continue from there however slow the disks are.
-    private void StoreGeneration(ConsistentOperation swap) => CallToCleanUp(GenerationKey, swap, result =>
+    private void StoreGeneration(Stored generation, Record current)
     {
-        if (result.Failure is not null)
-            Result ??= NotReset();
-        else if (swap.Value!.Equals(result.Record.Siblings[0].Value))
-            Recover();
-        else
-            StoreGeneration(
-                swap with { Condition = WriteCondition.Unchanged, Version = ConsistentRow.VersionOf(result.Record) });
-    });
+        var previous = current.Siblings is [var only] ? only.Value : null;
+        var value = LogGeneration.Next(generation.Version, generation.Context, previous);
+        var condition = current.IsEmpty ? WriteCondition.Absent : WriteCondition.Unchanged;
+        var swap = new ConsistentOperation(OperationKind.Swap, condition, ConsistentRow.VersionOf(current), value);
+        CallToCleanUp(GenerationKey, swap, result =>
+        {
+            if (result.Failure is not null) Result ??= NotReset();
+            else if (value.Equals(result.Record.Siblings[0].Value)) Recover();
+            else StoreGeneration(generation, result.Record);
+        });
+    }
 
     private NotReady NotReset() =>
         new($"The change logs of {request.Type} have not been reset yet. Repeat the request.");

@@ -84,6 +84,7 @@ internal static class MessageTable
         GroupSurveyReply m when (m.Id.Value & InFlightSafetySurvey.IdBit) != 0 =>
             new(Tag.GroupSurveyReply, 6, To.Coordinator),
         GroupSurveyReply => new(Tag.GroupSurveyReply, 6, To.Consensus),
+        RowDamaged { IsOrdinary: true } m => new(NodeLocal, 0, To.Replica, None, m.Partition),
         AcceptLoss or RowDamaged => new(NodeLocal, 0, To.Consensus),
         MarkReport => new(Tag.MarkReport, MarkReport.Level, To.Consensus),
         MarkReply => new(Tag.MarkReply, MarkReport.Level, To.Consensus),

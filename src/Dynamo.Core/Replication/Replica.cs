@@ -169,6 +169,9 @@ public sealed class Replica : INodeMachine
             case TreeGet or LeafGet or TreeDoubt:
                 _rows.Trees.OnMessage(from, message, now, effects);
                 break;
+            case RowDamaged { Key: { } key }:
+                OnRowDamaged(key, now, effects);
+                break;
             case CopyGet get when _node.View is { } view:
                 // A scan does not report which rows are durable, and a dot must not leave before its lease is.
                 var rows = CopySource.Read(_node, view, get, TransferRate());
@@ -192,6 +195,21 @@ public sealed class Replica : INodeMachine
                 _cleaner.OnReaperMessage(from, message, now, effects);
                 break;
         }
+    }
+
+    // A read of a corrupt row starts its repair. If the cache still has the record, that is written back instead.
+    private void OnRowDamaged(Key key, Instant now, Effects effects)
+    {
+        if (_rows.Read(key, owner: default, effects) is not { Stored: { } cached, Queued: false }
+            || _node.IsConsistent(key, cached.Record)) return;
+        List<StoreChange> changes = [];
+        _rows.Replace(key, cached.Record, cached, isChanged: true, changes, now);
+        changes[0] = (StoreChange.PutRecord)changes[0] with { IsBulk = true };
+        effects.Observe(new Observation.CorruptRecord(_node.Partition, key));
+        _writes.Enqueue(changes, new PendingWrite(_node.Self, Response: null, RepairsCorruption: true), effects);
+
+        // A build may have skipped the row.
+        _rows.Trees.Drop();
     }
 
     private void BeginStep(Instant now)

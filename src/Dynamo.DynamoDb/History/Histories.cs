@@ -103,7 +103,7 @@ internal sealed class Histories(TableStore store, Catalog catalog, TimeProvider 
         }
     }
 
-    /// <summary>Returns a table's definition, with a new log if a loss has been accepted since its log began.</summary>
+    /// <summary>Returns a table's definition, with a new log if an accepted loss may have touched the table.</summary>
     public async Task<TableDefinition> Renew(TableDefinition table) => table.History is null ? table
         : await Renew(table, await ReadGeneration(table).ConfigureAwait(false)).ConfigureAwait(false);
 
@@ -120,13 +120,16 @@ internal sealed class Histories(TableStore store, Catalog catalog, TimeProvider 
     public async Task<TableDefinition> Renew(TableDefinition table, long generation)
     {
         if (table.History is not { } old || old.Generation == generation) return table;
+        var isSpared = await LossScope.Spares(store, table).ConfigureAwait(false);
         var renewed = await catalog.TryChange(table, current => current.History is { } history && history.Log == old.Log
+            && history.Generation == old.Generation
             ? current with
             {
-                History = history.Restart(generation, time.GetUtcNow()) with
-                {
-                    ObsoleteLogs = history.ObsoleteLogs.Add(old.Log),
-                },
+                History = isSpared ? history with { Generation = generation }
+                    : history.Restart(generation, time.GetUtcNow()) with
+                    {
+                        ObsoleteLogs = history.ObsoleteLogs.Add(old.Log),
+                    },
             }
             : current).ConfigureAwait(false);
         await catalog.Settle(table.Name).ConfigureAwait(false);

@@ -22,6 +22,9 @@ internal sealed class TableLog(TableStore store, TableDefinition table, LogId lo
     /// <summary>The timeout of each request.</summary>
     public TimeSpan Timeout { get; init; } = TableStore.Timeout;
 
+    /// <summary>A key in the partition that has all checkpoints.</summary>
+    public Key CheckpointScope => KeyAt(default);
+
     /// <summary>Returns the trusted time of an extent, rounded up to a millisecond.</summary>
     public static DateTimeOffset TimeOf(LogExtent extent) => extent.Time != 0
         ? DateTimeOffset.FromUnixTimeMilliseconds((extent.Time + 999) / 1000)

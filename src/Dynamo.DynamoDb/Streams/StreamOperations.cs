@@ -213,7 +213,8 @@ internal static class StreamOperations
     private static async Task CheckGeneration(ApiCall call, TableStream stream, long generation)
     {
         if (generation == stream.Table.History!.Generation) return;
-        await call.Service.Histories.Renew(stream.Table, generation).ConfigureAwait(false);
+        var table = await call.Service.Histories.Renew(stream.Table, generation).ConfigureAwait(false);
+        if ((table.History?.Log, table.History?.Generation) == (stream.Table.History.Log, generation)) return;
         call.Jobs.Wake();
         throw ApiException.ResourceNotFound(
             $"Requested resource not found: Stream: {stream.Arn} was replaced after a restore or a loss of data");

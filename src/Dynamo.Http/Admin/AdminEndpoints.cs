@@ -143,6 +143,16 @@ internal static class AdminEndpoints
             json.WriteNumber("exchanges", progress.Exchanges);
             json.WriteNumber("failed", progress.Failed);
             json.WriteNumber("keys_repaired", progress.KeysRepaired);
+            if (progress.Scrub is not { } scrub) return;
+            json.WriteStartObject("scrub");
+            json.WriteNumber("partitions", scrub.Partitions);
+            json.WriteNumber("partitions_left", scrub.PartitionsLeft);
+            json.WriteNumber("rows", scrub.Rows);
+            json.WriteNumber("corrupt", scrub.Corrupt);
+            json.WriteNumber("corrupt_left", scrub.CorruptLeft);
+            json.WriteNumber("failed", scrub.Failed);
+            json.WriteString("error", scrub.Error);
+            json.WriteEndObject();
         }, isStart ? 202 : 200).ConfigureAwait(false);
     }
 

@@ -114,7 +114,7 @@ internal static class TypeEndpoints
 
         var request = new AcceptLossRequest(type.Name, timeout ?? AcceptLossTimeout, onlyWaits);
         var outcome = await ctx.Node.Execute(request).ConfigureAwait(false);
-        if (onlyWaits && outcome is BadRequest)
+        if (outcome is BadRequest)
         {
             await HttpResponses.Text(ctx, 409, outcome.Message).ConfigureAwait(false);
             return;

@@ -14,7 +14,7 @@ namespace Dynamo.Simulation;
 /// The changes of one write are applied atomically, in order. A failed sync fails all its writes, and all that were
 /// enqueued before the failure was known, because they may depend on reads of the lost changes.
 /// </remarks>
-internal sealed class SimulatedDisk : INodeStore
+internal sealed class SimulatedDisk : INodeStore, IRowRebuilder
 {
     // In bytes. Longer values are stored separately from their keys.
     private const int MaxInlineBytes = 500;
@@ -23,6 +23,9 @@ internal sealed class SimulatedDisk : INodeStore
 
     // Version metadata of rows in which only the large value is corrupt, which only a read of the value detects.
     private readonly SortedDictionary<(PartitionId Partition, Key Key), (StoredRecord Outline, long BodyBytes)> _corruptValues = [];
+
+    // The former content of corrupt rows whose checksum is intact.
+    private readonly SortedDictionary<(PartitionId Partition, Key Key), StoredRecord> _originals = [];
     private readonly Mutant? _mutant;
     private readonly List<DiskWrite> _waiting = [];
 
@@ -370,6 +373,7 @@ internal sealed class SimulatedDisk : INodeStore
         foreach (var name in _mutant?.SurvivesWipe ?? [])
             if (old.Cell(name) is { } bytes) _image.Apply(new StoreChange.PutCell(name, bytes));
         _corruptValues.Clear();
+        _originals.Clear();
         _volatileCache.Clear();
         return lost;
     }
@@ -379,6 +383,7 @@ internal sealed class SimulatedDisk : INodeStore
     {
         _image = snapshot;
         _corruptValues.Clear();
+        _originals.Clear();
     }
 
     /// <summary>Returns a backup of the durable data, without leases.</summary>
@@ -430,9 +435,18 @@ internal sealed class SimulatedDisk : INodeStore
         var held = row.Record.Clock;
         if (HasLargeValue(row)) _corruptValues[(partition, key)] = (OutlineOf(row), row.Record.BodyBytes);
         else _corruptValues.Remove((partition, key));
+
+        // Half of the flips destroy the checksum, so that voters also have to resign.
+        if (VersionsHash.Mix(row.Floor) % 2 == 0) _originals[(partition, key)] = row;
+        else _originals.Remove((partition, key));
         _image.SetRecord(partition, key, StoreImage.CorruptRow);
         return (key, held, false);
     }
+
+    public StoredRecord? Rebuild(PartitionId partition, Key key, StoredRecord copy) =>
+        _originals.TryGetValue((partition, key), out var original) && original.Floor == copy.Floor
+            ? copy with { Generation = original.Generation }
+            : null;
 
     /// <summary>Returns whether the damage of a corrupt row is confined to its large value.</summary>
     public bool HasIntactOutline(PartitionId partition, Key key) => _corruptValues.ContainsKey((partition, key));
@@ -445,6 +459,7 @@ internal sealed class SimulatedDisk : INodeStore
             if (_image.Record(put.Partition, put.Key) is { } old) lost.Add((put.Key, old.Record.Clock, false));
             _image.SetRecord(put.Partition, put.Key, StoreImage.CorruptRow);
             _corruptValues.Remove((put.Partition, put.Key));
+            _originals.Remove((put.Partition, put.Key));
             return;
         }
     }

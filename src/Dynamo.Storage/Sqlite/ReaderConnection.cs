@@ -17,6 +17,9 @@ internal sealed class ReaderConnection(string path, SqliteOptions options, Large
     // Only reads of single records use the cache. Scans would evict its contents, and must detect damage.
     private LargeBodies CachedBodies => field ??= new LargeBodies(this, cache);
 
+    private Statement SingleRecord =>
+        _record ??= Prepare($"SELECT {RecordColumns} FROM record WHERE p = ?1 AND b = ?2 AND n = ?3");
+
     private Statement AscendingScan => _scan ??= Prepare(
         $"SELECT b, n, {RecordColumns}, p FROM record WHERE (p, b, n) > (?1, ?2, ?3) ORDER BY p, b, n");
 
@@ -34,7 +37,7 @@ internal sealed class ReaderConnection(string path, SqliteOptions options, Large
     public StoreRead Record(PartitionId partition, Key key, int? longerThan, long longest, out PackedRow? found)
     {
         found = null;
-        var row = _record ??= Prepare($"SELECT {RecordColumns} FROM record WHERE p = ?1 AND b = ?2 AND n = ?3");
+        var row = SingleRecord;
         row.Bind(1, partition.Index).Bind(2, key.BucketUtf8).Bind(3, key.Name);
         using var reset = row.ResetOnExit();
         if (!row.Step()) return new StoreRead(StoreReadStatus.Missing);
@@ -45,6 +48,25 @@ internal sealed class ReaderConnection(string path, SqliteOptions options, Large
         var packed = PackedRow.Of(stored, (RowKind)row.Number(0));
         if (packed.Body.Length <= longest) found = packed;
         return new StoreRead(StoreReadStatus.Found, stored);
+    }
+
+    /// <inheritdoc cref="IRowRebuilder.Rebuild"/>
+    public StoredRecord? Rebuild(PartitionId partition, Key key, StoredRecord copy)
+    {
+        var row = SingleRecord;
+        row.Bind(1, partition.Index).Bind(2, key.BucketUtf8).Bind(3, key.Name);
+        using var reset = row.ResetOnExit();
+        if (!row.Step()) return null;
+        var (packed, large) = (PackedRow.Of(copy, out _, new WireWriter()), row.NumberOrNull(5));
+        var inline = large is null ? packed.Body : RecordCodec.ToBytes(RecordCodec.OutlineOf(copy.Record));
+        foreach (var generation in (ReadOnlySpan<ulong>)[row.Unsigned(2), copy.Generation])
+        {
+            var sum = Rows.RecordChecksum(
+                partition, key.BucketUtf8, key.Name, packed.Kind, generation, copy.Floor, inline, large);
+            if (sum == row.Number(1)) return copy with { Generation = generation };
+        }
+
+        return null;
     }
 
     /// <inheritdoc cref="WriterConnection.SizeOf"/>

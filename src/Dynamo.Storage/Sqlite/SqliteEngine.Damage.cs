@@ -4,7 +4,7 @@ using Dynamo.Core;
 namespace Dynamo.Storage;
 
 // Recovery after a crash, and handling of corrupt keys and unreadable pages.
-public sealed partial class SqliteEngine
+public sealed partial class SqliteEngine : IRowRebuilder
 {
     private readonly ConcurrentQueue<(PartitionId Partition, Key? Key)> _discarded = new();
     private volatile int _partitionCount;
@@ -40,6 +40,21 @@ public sealed partial class SqliteEngine
         catch (StoreFailedException fault)
         {
             return new StoreRead(StoreReadStatus.Failed, Error: fault.Message);
+        }
+    }
+
+    StoredRecord? IRowRebuilder.Rebuild(PartitionId partition, Key key, StoredRecord copy)
+    {
+        try
+        {
+            // If the corrupt record is in the redo log, the database has an older one.
+            return _memtable.Read(new RecordRow(partition, key)) is null
+                ? Query(reader => reader.Rebuild(partition, key, copy))
+                : null;
+        }
+        catch (Exception fault) when (fault is StoreFailedException or SqliteFailure or ObjectDisposedException)
+        {
+            return null;
         }
     }
 

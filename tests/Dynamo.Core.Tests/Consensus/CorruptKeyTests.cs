@@ -10,6 +10,7 @@ public sealed class CorruptKeyTests : IDisposable
 
     private readonly string _folder = Directory.CreateTempSubdirectory("dynamo-").FullName;
     private readonly ConsistentCluster _cluster = new();
+    private readonly List<Effect> _effects = [];
     private readonly NodeId _voter;
     private readonly PartitionId _partition;
     private readonly PaxosRead _read;
@@ -74,7 +75,7 @@ public sealed class CorruptKeyTests : IDisposable
     }
 
     [Fact]
-    public void A_source_resigns_instead_of_offering_a_page_without_a_corrupt_record()
+    public void A_source_offers_no_page_without_a_corrupt_record()
     {
         var path = Path.Combine(_folder, SqliteEngine.FileName);
         var bytes = File.ReadAllBytes(path);
@@ -86,7 +87,9 @@ public sealed class CorruptKeyTests : IDisposable
         var configuration = _cluster.ReportAt(_voter, _partition)!.Configuration;
         var get = new PageGet(new RequestId(1), new GroupId(ConsistentCluster.Type, _partition), configuration, null, null);
 
-        Assert.Equal(GroupRole.Resigned, RoleAfterStart(store, get));
+        Assert.Equal(GroupRole.Active, RoleAfterStart(store, get));
+        Assert.Contains(_effects, static effect => effect is Effect.Observe(Observation.CorruptRecord));
+        Assert.DoesNotContain(_effects, static effect => effect is Effect.Send(_, RowsReply or PageMatch));
     }
 
     [Fact]
@@ -137,12 +140,14 @@ public sealed class CorruptKeyTests : IDisposable
         beforeMessage?.Invoke();
         if (message is not null) machine.OnMessage(_cluster.Owners[1], message, now, effects);
         CompleteWrites();
+        _effects.AddRange(effects.List);
         return GroupState.Decode(store.Cell(_activeState.Name)!.Value.Span)!.Report.Role;
 
         void CompleteWrites()
         {
             while (effects.List.OfType<Effect.Write>().ToList() is [_, ..] writes)
             {
+                _effects.AddRange(effects.List);
                 effects.Clear();
                 foreach (var write in writes)
                     machine.OnWritten(write.Id, Write(store, write.Changes), now, effects);

@@ -48,6 +48,22 @@ public class RemovedVoterTests
     }
 
     [Fact]
+    public void A_node_that_was_removed_before_the_loss_was_accepted_can_join_again()
+    {
+        var (c, removed) = AfterRemoval(nodes: 3, count: 2, seed: 1);
+        Assert.IsType<Stored>(c.Cluster.Execute(First, new AcceptLossRequest(ConsistentCluster.Type)));
+        foreach (var (node, ring) in removed.Zip([3, 4]))
+        {
+            c.Cluster.Start(node);
+            JoinAgain(c, [node]);
+            c.RunUntil(() => c.Cluster.IsSettled(ring));
+            c.Settle();
+        }
+
+        Assert.All(Keys, key => Assert.Equal("old", c.Read(removed[1], key)));
+    }
+
+    [Fact]
     public void The_survey_advises_joining_them_again()
     {
         var (c, _) = AfterRemoval(nodes: 3, count: 2, seed: 1);

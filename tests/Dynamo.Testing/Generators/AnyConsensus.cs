@@ -76,13 +76,16 @@ internal static class AnyConsensus
         (OperationKind)r.Below(3), (WriteCondition)r.Below(4), Ballot(r).Value, r.Chance(0.5) ? Any.Value(r) : null,
         Any.MaybeSpan(r));
 
-    private static GroupReport Report(Prng r) => new(Configuration(r), (GroupRole)r.Below(7), r.Chance(0.5));
+    private static GroupReport Report(Prng r) =>
+        new(Configuration(r), (GroupRole)r.Below(7), r.Chance(0.5)) { Fault = (GroupFault)r.Below(4) };
 
     private static GroupConfiguration? MaybeConfiguration(Prng r) => r.Chance(0.5) ? Configuration(r) : null;
 
     private static GroupConfiguration Configuration(Prng r) => Consecutive(r) switch
     {
         { IsForced: false } chosen when r.Chance(0.5) => chosen with { Skipped = Epoch(r) },
+        var merged when r.Chance(0.5) =>
+            merged with { ForcedEpoch = 1 + r.Below(100), SourceIds = [.. merged.Sources.Select(_ => r.Next())] },
         var other => other,
     };
 

@@ -34,6 +34,7 @@ internal sealed class ConsensusGroup
         _pages = new PageServer(node, this);
         Move = new GroupMove(node, this);
         Rows = new GroupRows(node, this);
+        Repair = new RowRepair(node, this, gauge);
         Acceptor = new Acceptor(node, this);
         Proposer = new Proposer(node, this);
         Reaper = new TombstoneReaper(node, this);
@@ -93,7 +94,23 @@ internal sealed class ConsensusGroup
     /// <inheritdoc cref="GroupSync.CopiedBytes"/>
     public long CopiedBytes => (_transfer as GroupSync)?.CopiedBytes ?? 0;
 
+    /// <summary>The report for a survey, in which a voter with a corrupt row does not count as complete.</summary>
+    public GroupReport SurveyReport
+    {
+        get
+        {
+            var report = Repair.Qualify(State.Report);
+            return _node.View.FormatLevel < GroupConfiguration.MergeLevel || report.Fault != GroupFault.None ? report
+                : Rows.AreUnreadable ? report with { Fault = GroupFault.Unreadable }
+                : report.Role == GroupRole.Syncing && Role == GroupRole.Syncing && _gauge.IsStalled
+                    ? report with { Fault = GroupFault.Stalled }
+                : report;
+        }
+    }
+
     public GroupRows Rows { get; }
+
+    public RowRepair Repair { get; }
 
     public Acceptor Acceptor { get; }
 
@@ -125,6 +142,9 @@ internal sealed class ConsensusGroup
     /// <summary>Whether the node has left the group, but lists its sealed rows for ranges and polls.</summary>
     public bool IsRetiredSource =>
         Role == GroupRole.Retired && HasResumed && IsOwnSource && !Configuration.IsForced && MovesGradually;
+
+    private bool IsMember => _node.View.Rings?.Settled.Ring.Nodes.Contains(_node.Self) == true
+        || GroupConfiguration.TargetRingOf(_node.View).Ring.Nodes.Contains(_node.Self);
 
     public bool Serves(int epoch) => IsServing && Configuration.Epoch == epoch;
 
@@ -177,7 +197,12 @@ internal sealed class ConsensusGroup
         foreach (var voter in configuration.Voters) _voters.Verify(voter);
         if (configuration.IsForced && Id.Type == TableType.Name)
             _node.Effects.Observe(new Observation.TableGroupForced());
-        ChangeRole(State.Adopt(configuration, _node.Voter), LogGeneration.OnAdopted(this, configuration, _node.View));
+
+        // No merge expects the rows of a node that has left or was removed.
+        var keepsRows = State.IsMissedBy(configuration, _node.Voter) && Rows.MayExist()
+            && (State.Report.Fault == GroupFault.Unmerged || IsMember);
+        var next = keepsRows ? State.KeepUnmerged(configuration) : State.Adopt(configuration, _node.Voter);
+        ChangeRole(next, next.Report.IsSource ? LogGeneration.OnAdopted(this, configuration, _node.View) : []);
     }
 
     /// <summary>Notes a stored row, in case it is to be reaped, expired, recovered or published.</summary>
@@ -221,6 +246,8 @@ internal sealed class ConsensusGroup
         Reaper.Stop();
         Comparison.Stop();
         Saved.Stop();
+        Repair.OnRoleChanged();
+        _gauge.OnProgress();
         Reconfigurer.OnRoleChanged();
         Peers.OnRoleChanged(isNewEpoch: after.Configuration.Epoch != before.Configuration.Epoch);
         Proposer.Interrupt(staysVoter: after.Role is GroupRole.Syncing or GroupRole.Active);

@@ -1,10 +1,20 @@
 namespace Dynamo.Core;
 
-/// <summary>Reports a node's unsettled groups and the progress of its copies, shortly after a change.</summary>
+/// <summary>Reports a node's unsettled groups, its copies and its findings, shortly after a change.</summary>
 internal sealed class GroupGauge(ConsensusNode node, GroupTable groups) : ConsensusTask(node)
 {
+    public static readonly TimeSpan StallTime = TimeSpan.FromMinutes(3);
+
+    private HealthFinding[]? _findings;
+    private Instant? _progressAt;
     private int _reported = -1, _reportedMissing = -1;
     private long _copiedBytes;
+
+    /// <summary>Whether no group has read a page or changed its role for the <see cref="StallTime"/>.</summary>
+    /// <remarks>Groups take turns, so a single one may wait for much longer.</remarks>
+    public bool IsStalled => Node.Now - _progressAt >= StallTime;
+
+    public void OnProgress() => _progressAt = Node.Now;
 
     public void OnChange() => WakeBy(Node.Now + (Node.Settings.ReplicaTimeout / 2));
 
@@ -16,6 +26,12 @@ internal sealed class GroupGauge(ConsensusNode node, GroupTable groups) : Consen
 
     public override void OnTimer()
     {
+        _progressAt ??= Node.Now;
+        HealthFinding[] findings = [.. GroupFindings.Of(Node.Self, groups.All)];
+        if (_findings?.SequenceEqual(findings) != true)
+            Node.Effects.Observe(new Observation.HealthReported(GroupFindings.Component, [.. findings]));
+        _findings = findings;
+
         var count = groups.All.Count(static group => !group.IsSettled);
         if (count != _reported) Node.Effects.Observe(new Observation.GroupsUnsettled(_reported = count));
 

@@ -18,6 +18,8 @@ internal sealed class GroupPeers(ConsensusNode node, ConsensusGroup group) : Con
         group.Role is GroupRole.Retired or GroupRole.Clearing or GroupRole.Syncing or GroupRole.Resigned
         || group.Move.IsMoving || (group.Reconfigurer.IsNeeded && !group.Move.IsQueued);
 
+    private bool MayDiscard => group.State.Report is { Role: GroupRole.Retired, Fault: GroupFault.None };
+
     // The owners are included because all the nodes of an old configuration may be gone.
     private IEnumerable<NodeId> Recipients => group.Configuration.Nodes.Union(group.Configuration.Sources)
         .Union(group.Owners)
@@ -77,14 +79,14 @@ internal sealed class GroupPeers(ConsensusNode node, ConsensusGroup group) : Con
     public void Review()
     {
         // A voter that reported itself active may have lost its store since, so old reports are requested again.
-        if (group.Role == GroupRole.Retired && Node.Now >= _rolesFreshUntil && AreVotersIndependent())
+        if (MayDiscard && Node.Now >= _rolesFreshUntil && AreVotersIndependent())
         {
             _roles.Clear();
             _repeats = 0;
             _rolesFreshUntil = Node.Now + MaxInterval;
         }
 
-        if (group.Role == GroupRole.Retired && AreVotersIndependent())
+        if (MayDiscard && AreVotersIndependent())
             group.ChangeRole(group.State.WithRole(GroupRole.Discarding, isSource: false));
         else if (Recipients.Any())
             WakeBy(Node.Now + (_repeats == 0 ? TimeSpan.Zero : Node.Settings.ReplicaTimeout));

@@ -7,6 +7,9 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
 {
     public const int PageSize = 256, MaxReplyBytes = 256 << 10;
 
+    /// <summary>Whether a read has met damage that no retry repairs.</summary>
+    public bool AreUnreadable { get; private set; }
+
     private PartitionId Partition => group.Id.Partition;
 
     /// <summary>Returns the change that stores a row.</summary>
@@ -43,7 +46,33 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
     /// <summary>Checks a row that another state machine has reported as corrupt.</summary>
     public void Verify(Key key)
     {
-        if (node.Store.Read(Partition, key).Status == StoreReadStatus.Corrupt) group.OnDamage();
+        var read = node.Store.Read(Partition, key);
+        if (read.Status == StoreReadStatus.Corrupt && !group.Repair.TryAdd(key)) group.OnDamage();
+
+        // A scrub reads the disk, whereas this row may come from the cache.
+        if (!read.Queued && group.IsVoting && ConsistentRow.Of(read.Stored) is { Exists: true } row) Rewrite(key, row);
+    }
+
+    /// <summary>Replaces a corrupt row with its original content.</summary>
+    public void Rewrite(Key key, ConsistentRow row)
+    {
+        // The redo log could store just a reference to the corrupt copy.
+        var put = Put(key, row, mayChangeVersion: false) with { IsBulk = true };
+        node.Write([put], () => node.Effects.Observe(new Observation.RecordMended(Partition)));
+        if (group.IsServing) group.Reaper.Track(key, row);
+    }
+
+    /// <summary>Returns false only if the group is known to have no rows. It never changes the role.</summary>
+    public bool MayExist()
+    {
+        try
+        {
+            return ScanType(node.Store, group.Id, after: null, valueBytes: null).Count > 0;
+        }
+        catch (StoreFailedException)
+        {
+            return true;
+        }
     }
 
     /// <summary>Returns the next keys, including those of corrupt rows, or null if the store fails.</summary>
@@ -51,7 +80,7 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
     public List<Key>? ScanKeys(Key? after) => ScanStore(after)?.ConvertAll(static row => row.Key);
 
     /// <summary>Returns the next page of rows, or null if the store fails. The role may then have changed.</summary>
-    /// <remarks>A corrupt row is reported as damage, and appears as <see cref="ConsistentRow.None"/>.</remarks>
+    /// <remarks>A corrupt row fails the scan while it is being repaired, and otherwise appears as no row.</remarks>
     public RowPage? Scan(Key? after, bool withValues = false)
     {
         if (ScanStore(after, withValues ? MaxReplyBytes : null) is not { } scanned) return null;
@@ -183,32 +212,40 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
         catch (StoreFailedException fault)
         {
             node.Effects.Observe(new Observation.StoreFailed(fault.Message));
+            AreUnreadable |= node.Store.IsDamaged;
             return null;
         }
     }
 
     // A source of a forced configuration goes on offering its other rows after it has found a corrupt one.
     private ConsistentRow? ReadOrNone(Key key, bool mayOmitValue) =>
-        Read(key, mayOmitValue, out _, out var isCorrupt) ?? (isCorrupt ? ConsistentRow.None : null);
+        Read(key, mayOmitValue, out _, out var isLost) ?? (isLost ? ConsistentRow.None : null);
 
-    private ConsistentRow? Read(Key key, bool mayOmitValue, out bool isQueued, out bool isCorrupt)
+    private ConsistentRow? Read(Key key, bool mayOmitValue, out bool isQueued, out bool isLost)
     {
         var read = ReadStored(node.Store, Partition, key, mayOmitValue);
         isQueued = read.Queued;
-        isCorrupt = read.Status == StoreReadStatus.Corrupt;
+        isLost = false;
 
         // This follows the read, because another thread may discard the row at any time.
         if (group.CheckDiscards())
         {
-            isCorrupt = true;
+            isLost = true;
             return null;
         }
 
         if (read.Status is StoreReadStatus.Found or StoreReadStatus.Missing) return ConsistentRow.Of(read.Stored);
 
-        node.Effects.Observe(
-            isCorrupt ? new Observation.CorruptRecord(Partition, key) : new Observation.StoreFailed(read.Error ?? ""));
-        if (isCorrupt) group.OnDamage();
+        if (read.Status == StoreReadStatus.Failed)
+        {
+            node.Effects.Observe(new Observation.StoreFailed(read.Error ?? ""));
+            AreUnreadable |= node.Store.IsDamaged;
+            return null;
+        }
+
+        if (!group.Repair.Contains(key)) node.Effects.Observe(new Observation.CorruptRecord(Partition, key));
+        isLost = !group.Repair.TryAdd(key);
+        if (isLost) group.OnDamage();
         return null;
     }
 }

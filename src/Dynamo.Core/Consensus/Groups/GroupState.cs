@@ -73,8 +73,25 @@ internal sealed record GroupState(
         var role = next.Voters.Contains(self) ? (isCurrent ? GroupRole.Syncing : GroupRole.Clearing)
             : Report.Role != GroupRole.None || next.IsForced ? GroupRole.Retired
             : GroupRole.None;
-        return new GroupState(VoterId, new GroupReport(next, role, IsSource: isCurrent || next.IsForced));
+
+        // An empty store that stood in for the expected one would complete the merge without its rows.
+        var isSource = isCurrent || (next.IsForced && !next.ExpectsOtherStoreThan(self));
+        return new GroupState(VoterId, new GroupReport(next, role, isSource));
     }
+
+    /// <summary>Returns whether a later configuration shows that a forced merge has left this store out.</summary>
+    /// <remarks>
+    /// A merge ends only after all its sources have adopted it. The rows of a restored or rolled-back store, which is
+    /// retired and no source, are merely an old copy.
+    /// </remarks>
+    public bool IsMissedBy(GroupConfiguration next, Voter self) => (!next.IsForced || next.ExpectsOtherStoreThan(self))
+        && (Report.Fault == GroupFault.Unmerged
+            || (next.ForcedEpoch != Report.Configuration.ForcedEpoch
+                && (Report.IsSource || Report.Role > GroupRole.Retired)));
+
+    /// <summary>Returns the state in which the node follows a configuration without touching its rows.</summary>
+    public GroupState KeepUnmerged(GroupConfiguration next) =>
+        new(VoterId, new GroupReport(next, GroupRole.Retired, IsSource: false) { Fault = GroupFault.Unmerged });
 
     /// <summary>Returns the state after a row was found to be damaged or lost.</summary>
     /// <remarks>A forced configuration uses whatever rows survive, so its sources remain sources.</remarks>

@@ -62,6 +62,8 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group, GroupG
         _readers.ForEach(static reader => reader.Stop());
     }
 
+    private void OnPageRead() => gauge.OnProgress();
+
     private void OnCopied(long bytes)
     {
         CopiedBytes += bytes;
@@ -166,6 +168,7 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group, GroupG
             }
 
             _failures = 0;
+            sync.OnPageRead();
             Group.Move.OnPageCopied();
             Node.Budget.OnPageCopied();
             _wasAlwaysActive &= reply.Report.Role == GroupRole.Active;

@@ -101,7 +101,7 @@ internal sealed class GroupTable : ConsensusTask
                 break;
             case GroupSurvey survey when IsLoaded && _byType.TryGetValue(survey.First.Type, out var groups):
                 var page = groups.Skip(survey.First.Partition.Index).Take(GroupSurvey.PageSize);
-                var reply = new GroupSurveyReply(survey.Id, Node.View.VoterId, [.. page.Select(g => g!.State.Report)]);
+                var reply = new GroupSurveyReply(survey.Id, Node.View.VoterId, [.. page.Select(g => g!.SurveyReport)]);
                 Node.SendWhenDurable(from, reply);
                 break;
             case AcceptLoss accept when IsLoaded && Node.View.ConsistentTypes.TryGetValue(accept.Type, out var type):

@@ -12,16 +12,25 @@ internal sealed class LossRecovery(
     ConsensusNode node, ConsistentType type, AcceptLoss request, Dictionary<string, LossFindings> unconfirmed)
     : ConsensusTask(node)
 {
+    // The epochs that a group which still serves is allowed for reconfiguring before it is sealed.
+    private const int EpochsWhileServing = 16;
+
     private readonly Instant _deadline = node.Now + request.Remaining;
     private readonly SortedDictionary<NodeId, GroupSurveyReply?> _members = [];
 
     private readonly LossRenewal? _renewal = unconfirmed.GetValueOrDefault(type.Name)?.RenewalFor(request.Id, node);
 
+    // The stores whose rows the administrator expects to be merged.
+    private readonly Dictionary<NodeId, ulong> _voterIds =
+        unconfirmed.GetValueOrDefault(type.Name) is { } earlier && earlier.RenewedBy == request.Id
+            ? earlier.VoterIds
+            : [];
+
     // By partition: the epoch in which the previous survey found the group lost.
     private readonly Dictionary<int, int> _lostIn = unconfirmed.Remove(type.Name, out var found) ? found.LostIn : [];
 
-    // By partition: the latest configuration of each group that this survey has found lost again.
-    private readonly SortedDictionary<int, GroupConfiguration> _confirmed = [];
+    // By partition: the groups that this survey has found lost again.
+    private readonly SortedDictionary<int, GroupCensus> _confirmed = [];
     private readonly int _generationPartition = node.View.Ring.PartitionOf(LogShard.GenerationKey(type.Name)).Index;
     private bool _isGenerationServed;
     private int _firstPartition;
@@ -29,7 +38,7 @@ internal sealed class LossRecovery(
 
     // The groups that did not serve in the last complete survey; 0 if any of them had yet to be forced.
     private int _merging;
-    private bool _hasFoundLoss;
+    private bool _hasFoundLoss, _hasUnmergedRows;
     private int _timeouts;
 
     public static NotReady NotLoaded(NodeId self) =>
@@ -46,7 +55,9 @@ internal sealed class LossRecovery(
         else if (Node.Now >= _deadline)
         {
             unconfirmed[type.Name] = new LossFindings(_lostIn, RenewedBy: null, _renewal);
-            Finish(new NotReady($"Some partitions of {type.Name} do not serve requests yet. Repeat the request.")
+            var silent = string.Join(", ", _members.Keys.Where(member => _members[member] is null));
+            var cause = _timeouts > 0 && silent.Length > 0 ? $", and {silent} did not report its state" : "";
+            Finish(new NotReady($"Some partitions of {type.Name} do not serve requests yet{cause}. Repeat the request.")
             {
                 MergingPartitions = _merging,
             });
@@ -73,11 +84,18 @@ internal sealed class LossRecovery(
         var count = Math.Min(GroupSurvey.PageSize, partitions - _firstPartition);
         if (response is not GroupSurveyReply reply || reply.Reports.Length != count) return;
         if (!_members.ContainsKey(from)) return;
+        _voterIds.TryAdd(from, reply.VoterId);
         _members[from] = reply;
         if (_members.ContainsValue(null)) return;
 
         ForgetRequest();
-        for (var i = 0; i < count; i++) Examine(i);
+        for (var i = 0; i < count; i++)
+        {
+            if (Examine(i) is not { } failure) continue;
+            Finish(failure);
+            return;
+        }
+
         _firstPartition = (_firstPartition + count) % partitions;
         if (_firstPartition > 0)
         {
@@ -94,14 +112,18 @@ internal sealed class LossRecovery(
         }
         else if (!MayForce() && _isGenerationServed)
         {
-            unconfirmed[type.Name] = new LossFindings(_lostIn, request.Id);
-            Finish(new Stored(ReadOnlyMemory<byte>.Empty, []) { Version = LogGeneration.Of(Node.Now.Microseconds) });
+            unconfirmed[type.Name] = new LossFindings(_lostIn, request.Id) { VoterIds = _voterIds };
+
+            // A group that serves could be checked for a table's items before the unmerged ones have returned.
+            var hasScope = Node.View.FormatLevel >= GroupConfiguration.MergeLevel && !_hasUnmergedRows;
+            var scope = hasScope ? LogGeneration.EncodeScope(_lostIn.Keys) : default;
+            Finish(new Stored(scope, []) { Version = LogGeneration.Of(Node.Now.Microseconds) });
         }
         else
         {
             if (MayForce())
-                foreach (var (partition, latest) in _confirmed.OrderBy(lost => lost.Key != _generationPartition))
-                    Force(new PartitionId(partition), latest);
+                foreach (var (partition, group) in _confirmed.OrderBy(lost => lost.Key != _generationPartition))
+                    Force(new PartitionId(partition), group);
             _confirmed.Clear();
             _merging = _hasFoundLoss ? 0 : _notServing;
             _hasFoundLoss = false;
@@ -110,46 +132,74 @@ internal sealed class LossRecovery(
         }
     }
 
-    private void Examine(int offset)
+    // Returns the reason to give up, or null.
+    private BadRequest? Examine(int offset)
     {
         var partition = _firstPartition + offset;
         var replies = _members.ToDictionary(static member => member.Key, static member => member.Value!);
         var group = new GroupCensus(replies, offset, unknown: new SortedSet<NodeId>());
         if (partition == _generationPartition) _isGenerationServed = group.HasMajority;
-        if (group.HasMajority) _renewal?.LostIn.Remove(partition);
-        if (group.HasMajority) return;
-        _notServing++;
-
-        var latest = group.Latest;
-        if (!group.IsLost)
+        var isUnmerged = !MemberWith(GroupFault.Unmerged).IsNone;
+        if (group.HasMajority && !isUnmerged)
         {
+            _renewal?.LostIn.Remove(partition);
             _lostIn.Remove(partition);
-            return;
+            return null;
         }
 
+        _notServing++;
+        _hasUnmergedRows |= isUnmerged;
+        if (MemberWith(GroupFault.Unreadable) is { IsNone: false } damaged)
+            return MergeFailures.Unreadable(damaged, partition);
+
+        // A member that has yet to adopt a forced configuration may be about to offer its unmerged rows.
+        var latest = group.Latest;
+        if (!group.IsLost && !replies.Values.Any(reply => reply.Reports[offset] is { Fault: GroupFault.Unmerged } report
+            && report.Configuration.Epoch == latest.Epoch))
+        {
+            _lostIn.Remove(partition);
+            return MemberWith(GroupFault.Stalled) is { IsNone: false } stalled
+                && replies[stalled].Reports[offset].Configuration.Epoch == latest.Epoch
+                    ? MergeFailures.Stalled(stalled, partition, latest)
+                    : null;
+        }
+
+        // Only a new request may go ahead without a store that the administrator has counted on.
+        var replaced = replies.Keys.FirstOrDefault(member => replies[member].VoterId != _voterIds[member]
+            || (request.OnlyWaits && latest.ExpectsOtherStoreThan(new Voter(member, replies[member].VoterId))));
+        if (!replaced.IsNone) return MergeFailures.StoreReplaced(replaced);
+
         // The members respond at different times, so a single survey may mistake a reconfiguration for a loss.
-        if (_lostIn.GetValueOrDefault(partition, -1) == latest.Epoch) _confirmed[partition] = latest;
+        if (_lostIn.GetValueOrDefault(partition, -1) == latest.Epoch) _confirmed[partition] = group;
         _lostIn[partition] = latest.Epoch;
         _hasFoundLoss = true;
+        return null;
+
+        NodeId MemberWith(GroupFault fault) =>
+            replies.Keys.FirstOrDefault(member => replies[member].Reports[offset].Fault == fault);
     }
 
     // No reader may see a forced group and then the old generation, even if this node dies. If the generation's own
     // group is lost, it cannot be read until that group is forced, which changes it.
-    private bool MayForce() => Node.View.FormatLevel < LogId.Level || _confirmed.ContainsKey(_generationPartition)
-        || _confirmed.All(lost => _renewal?.LostIn.GetValueOrDefault(lost.Key, -1) == lost.Value.Epoch);
+    private bool MayForce() => Node.View.FormatLevel < LogId.Level
+        || (_confirmed.ContainsKey(_generationPartition) && !_isGenerationServed)
+        || _confirmed.All(lost => _renewal?.LostIn.GetValueOrDefault(lost.Key, -1) == lost.Value.Latest.Epoch);
 
-    private void Force(PartitionId partition, GroupConfiguration latest)
+    private void Force(PartitionId partition, GroupCensus group)
     {
         var (ringNumber, ring) = GroupConfiguration.TargetRingOf(Node.View);
         var owners = GroupOwners.Of(ring, type, partition, Node.View.FormatLevel);
 
         // The next epoch may have been chosen already, and the lost stores may have known later ones. Counting the
         // minutes overtakes those too, so that versions keep growing.
-        var epoch = Math.Clamp(VersionLimits.EpochAt(Node.Now), latest.Epoch + 2, Ballot.MaxEpoch);
+        var lowest = group.Latest.Epoch + 2 + (group.HasMajority ? EpochsWhileServing : 0);
+        var epoch = Math.Clamp(VersionLimits.EpochAt(Node.Now), lowest, Ballot.MaxEpoch);
 
         // An owner that has been declared dead is not surveyed. No store has the id 0.
         var voters = owners.Select(owner => new Voter(owner, _members.GetValueOrDefault(owner)?.VoterId ?? 0));
         var forced = new GroupConfiguration(epoch, ringNumber, [.. voters], [.. _members.Keys], IsForced: true);
+        if (Node.View.FormatLevel >= GroupConfiguration.MergeLevel || group.Latest.ForcedEpoch > 0)
+            forced = forced with { ForcedEpoch = epoch, SourceIds = [.. _members.Keys.Select(id => _voterIds[id])] };
 
         // This node adopts it first and then spreads it, as it does any configuration.
         var report = new GroupReport(forced, GroupRole.None, IsSource: false);
@@ -171,6 +221,9 @@ internal sealed record LossFindings(Dictionary<int, int> LostIn, RequestId? Rene
 {
     // A renewal expires, because its groups could regain their disks and be lost again within their epochs.
     private const int RequestTimeoutsToKeep = 12;
+
+    /// <summary>The voter ids that the members have reported to <see cref="RenewedBy"/>.</summary>
+    public Dictionary<NodeId, ulong> VoterIds { get; init; } = [];
 
     /// <summary>Returns the renewal on which a request may rely, or null.</summary>
     public LossRenewal? RenewalFor(RequestId request, ConsensusNode node) =>

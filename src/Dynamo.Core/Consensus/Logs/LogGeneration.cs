@@ -1,8 +1,11 @@
 namespace Dynamo.Core;
 
 /// <summary>The values of a type's generation key, which must change before any lost group serves again.</summary>
+/// <remarks>A value is a generation, optionally followed by the partitions lost and by the previous value.</remarks>
 internal static class LogGeneration
 {
+    private const int MaxPreviousBytes = 4 << 10;
+
     public static readonly Key KeyOfTables = LogShard.GenerationKey(TableType.Name);
 
     /// <summary>Returns a generation other than 0, from a number that differs for each loss.</summary>
@@ -13,6 +16,40 @@ internal static class LogGeneration
         var body = new WireWriter();
         body.Signed(generation);
         return new Value { Body = body.WrittenMemory };
+    }
+
+    public static ReadOnlyMemory<byte> EncodeScope(IReadOnlyCollection<int> partitions)
+    {
+        var to = new WireWriter();
+        to.Count(partitions.Count);
+        foreach (var partition in partitions.Order()) to.Count(partition);
+        return to.WrittenMemory;
+    }
+
+    /// <summary>Returns the value that follows another.</summary>
+    /// <param name="generation">The new generation.</param>
+    /// <param name="scope">The result of <see cref="EncodeScope"/>, or empty if the scope is unknown.</param>
+    /// <param name="previous">The current value, or null if there is none.</param>
+    public static Value Next(long generation, ReadOnlyMemory<byte> scope, Value? previous)
+    {
+        if (scope.IsEmpty) return Encode(generation);
+        var rest = (previous ?? Encode(0)).Body;
+        if (rest.Length > MaxPreviousBytes) rest = Encode(new WireReader(rest.Span).Signed()).Body;
+        return new Value { Body = (byte[])[.. Encode(generation).Body.Span, .. scope.Span, .. rest.Span] };
+    }
+
+    /// <summary>Returns the partitions that were lost after a generation, or null if they are unknown.</summary>
+    public static SortedSet<PartitionId>? LostSince(long generation, Value current)
+    {
+        var from = new WireReader(current.Body.Span);
+        SortedSet<PartitionId> lost = [];
+        while (from.Signed() != generation && !from.Failed)
+        {
+            for (var left = from.Count(int.MaxValue); left > 0 && !from.Failed; left--)
+                lost.Add(new PartitionId(from.Count(int.MaxValue)));
+        }
+
+        return from.Failed ? null : lost;
     }
 
     /// <summary>Returns the rows that a node stores in the transaction in which it adopts a configuration.</summary>

@@ -202,7 +202,11 @@ internal sealed record GroupSurveyReply(RequestId Id, ulong VoterId, ImmutableAr
 internal sealed record AcceptLoss(RequestId Id, string Type, TimeSpan Remaining, bool OnlyWaits = false) : Message;
 
 /// <summary>A node-local report of a corrupt row. The key is null if the row was discarded.</summary>
-internal sealed record RowDamaged(PartitionId Partition, Key? Key) : Message;
+internal sealed record RowDamaged(PartitionId Partition, Key? Key) : Message
+{
+    /// <summary>Whether the row is in an ordinary bucket, so that the report goes to its replica.</summary>
+    public bool IsOrdinary { get; init; }
+}
 
 /// <summary>A node-local notice to the coordinator that a peer may have a new session.</summary>
 internal sealed record VoterRestarted(NodeId Node) : Message;

@@ -21,13 +21,22 @@ internal readonly record struct Voter(NodeId Node, ulong Id)
 internal sealed record GroupConfiguration(
     int Epoch, int RingNumber, ImmutableArray<Voter> Voters, ImmutableArray<NodeId> Sources, bool IsForced = false)
 {
+    /// <summary>The protocol level of <see cref="ForcedEpoch"/>, <see cref="SourceIds"/> and faults.</summary>
+    public const int MergeLevel = 11;
+
     private const int MaxSources = ushort.MaxValue;
 
-    // The byte that ends the encoding.
-    private const byte Chosen = 0, Forced = 1, ChosenWithGap = 2;
+    // The byte that follows the sources. It is preceded by AfterMerge and its fields, if there is a forced epoch.
+    private const byte Chosen = 0, Forced = 1, ChosenWithGap = 2, AfterMerge = 3;
 
     /// <summary>The number of unused epochs between this one and the one that chose it. They raise the versions.</summary>
     public int Skipped { get; init; }
+
+    /// <summary>The epoch of the group's latest forced configuration, or 0 if none is recorded.</summary>
+    public int ForcedEpoch { get; init; }
+
+    /// <summary>The voter ids of the sources of a forced configuration, or none if they are not recorded.</summary>
+    public ImmutableArray<ulong> SourceIds { get; init; } = [];
 
     /// <summary>The epoch whose voters chose this configuration, unless it was forced.</summary>
     public int PreviousEpoch => Epoch - Skipped - 1;
@@ -61,10 +70,21 @@ internal sealed record GroupConfiguration(
 
         var sources = ImmutableArray.CreateBuilder<NodeId>();
         for (var left = from.Count(MaxSources); left > 0 && !from.Failed; left--) sources.Add(from.Node());
-        var kind = from.Count(ChosenWithGap);
+        var (kind, forcedEpoch) = (from.Count(AfterMerge), 0);
+        var sourceIds = ImmutableArray.CreateBuilder<ulong>();
+        if (kind == AfterMerge)
+        {
+            forcedEpoch = from.Count(Ballot.MaxEpoch);
+            if (forcedEpoch == 0) from.Fail("A forced epoch is 0.");
+            for (var left = from.Count(sources.Count); left > 0 && !from.Failed; left--) sourceIds.Add(from.Fixed64());
+            kind = from.Count(ChosenWithGap);
+        }
+
         return new GroupConfiguration(epoch, ring, voters.DrainToImmutable(), sources.DrainToImmutable(), kind == Forced)
         {
             Skipped = kind == ChosenWithGap ? from.Count(Ballot.MaxEpoch) : 0,
+            ForcedEpoch = forcedEpoch,
+            SourceIds = sourceIds.DrainToImmutable(),
         };
     }
 
@@ -81,6 +101,14 @@ internal sealed record GroupConfiguration(
 
         to.Count(Sources.Length);
         foreach (var source in Sources) to.Text(source.Name);
+        if (ForcedEpoch > 0)
+        {
+            to.Count(AfterMerge);
+            to.Count(ForcedEpoch);
+            to.Count(SourceIds.Length);
+            foreach (var id in SourceIds) to.Fixed64(id);
+        }
+
         to.Count(IsForced ? Forced : Skipped > 0 ? ChosenWithGap : Chosen);
         if (!IsForced && Skipped > 0) to.Count(Skipped);
     }
@@ -93,12 +121,22 @@ internal sealed record GroupConfiguration(
         return -1;
     }
 
+    /// <summary>Returns whether a forced configuration expects the rows of another store on a voter's node.</summary>
+    public bool ExpectsOtherStoreThan(Voter voter) => IsForced && Sources.IndexOf(voter.Node) is >= 0 and var index
+        && (index < SourceIds.Length ? SourceIds[index] != voter.Id
+            : IndexOf(voter.Node) >= 0 && !Voters.Contains(voter));
+
     public GroupConfiguration Successor(int ringNumber, ImmutableArray<Voter> voters, int minEpoch = 0) =>
-        new(Math.Max(Epoch + 1, minEpoch), ringNumber, voters, [.. Nodes]) { Skipped = Math.Max(0, minEpoch - Epoch - 1) };
+        new(Math.Max(Epoch + 1, minEpoch), ringNumber, voters, [.. Nodes])
+        {
+            Skipped = Math.Max(0, minEpoch - Epoch - 1),
+            ForcedEpoch = ForcedEpoch,
+        };
 
     public bool Equals(GroupConfiguration? other) =>
         other is not null && (Epoch, RingNumber, IsForced) == (other.Epoch, other.RingNumber, other.IsForced)
-        && Skipped == other.Skipped && Voters.SequenceEqual(other.Voters) && Sources.SequenceEqual(other.Sources);
+        && Skipped == other.Skipped && Voters.SequenceEqual(other.Voters) && Sources.SequenceEqual(other.Sources)
+        && ForcedEpoch == other.ForcedEpoch && SourceIds.SequenceEqual(other.SourceIds);
 
     public override int GetHashCode() => Epoch;
 

@@ -31,12 +31,30 @@ internal enum GroupRole
     Resigned,
 }
 
+/// <summary>A condition that keeps a node from doing its part in a group.</summary>
+internal enum GroupFault
+{
+    None,
+
+    /// <summary>A forced merge has missed the node's rows. It stays retired, and keeps them for the next one.</summary>
+    Unmerged,
+
+    /// <summary>The node's store is damaged, and a scan of the group has failed.</summary>
+    Unreadable,
+
+    /// <summary>The node is syncing, but has made no progress for <see cref="GroupGauge.StallTime"/>.</summary>
+    Stalled,
+}
+
 /// <summary>The part of a <see cref="GroupState"/> that a node reports to others.</summary>
 /// <param name="Configuration">The latest configuration that the node knows.</param>
 /// <param name="Role">Its role in that configuration.</param>
 /// <param name="IsSource">Whether it has sealed the previous epoch and still has its rows from it.</param>
 internal sealed record GroupReport(GroupConfiguration Configuration, GroupRole Role, bool IsSource)
 {
+    /// <summary>The fault. Any but <see cref="GroupFault.Unmerged"/> appears only in surveys.</summary>
+    public GroupFault Fault { get; init; }
+
     /// <summary>Whether a voter of the configuration may copy the node's rows.</summary>
     public bool OffersRows => IsSource || Role == GroupRole.Active;
 
@@ -48,14 +66,18 @@ internal sealed record GroupReport(GroupConfiguration Configuration, GroupRole R
     public bool HasRowsFor(GroupConfiguration next, NodeId node) => Role is GroupRole.Active or GroupRole.Syncing
         && next.PreviousEpoch - Configuration.Epoch is 0 or 1 && next.Sources.Contains(node);
 
-    public static GroupReport Read(ref WireReader from) =>
-        new(GroupConfiguration.Read(ref from), (GroupRole)from.Count((int)GroupRole.Resigned), from.Bool());
+    public static GroupReport Read(ref WireReader from)
+    {
+        var (configuration, role) = (GroupConfiguration.Read(ref from), (GroupRole)from.Count((int)GroupRole.Resigned));
+        var flags = from.Count(((int)GroupFault.Stalled << 1) | 1);
+        return new GroupReport(configuration, role, IsSource: (flags & 1) == 1) { Fault = (GroupFault)(flags >> 1) };
+    }
 
     public void Write(WireWriter to)
     {
         Configuration.Write(to);
         to.Count((int)Role);
-        to.Bool(IsSource);
+        to.Count(((int)Fault << 1) | (IsSource ? 1 : 0));
     }
 }
 

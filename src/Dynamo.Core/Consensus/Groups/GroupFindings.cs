@@ -1,0 +1,35 @@
+namespace Dynamo.Core;
+
+/// <summary>The health findings about a node's consistent rows that need an administrator's decision.</summary>
+internal static class GroupFindings
+{
+    public const string Component = "group-rows";
+
+    public static IEnumerable<HealthFinding> Of(NodeId self, IEnumerable<ConsensusGroup> groups)
+    {
+        foreach (var type in ByType(static group => group.State.Report.Fault == GroupFault.Unmerged))
+        {
+            yield return new HealthFinding(
+                HealthSeverity.Error, "unmerged_rows", self.Name,
+                $"A loss of {type.Key} was accepted without the data directory that {self} now has. {self} keeps its "
+                + $"rows of {type.Count()} partitions, and does not vote in them.",
+                $"To recover the rows, run {AcceptLoss(type.Key)}; keys that were deleted since may return. "
+                + $"To discard them, start {self} with an empty data directory.");
+        }
+
+        foreach (var type in ByType(static group => group.Repair.Unrecovered.Any()))
+        {
+            List<Key> keys = [.. type.SelectMany(static group => group.Repair.Unrecovered)];
+            yield return new HealthFinding(
+                HealthSeverity.Error, "unrecoverable_rows", self.Name,
+                $"{self} has {keys.Count} corrupt rows, such as {keys[0]}, of which no reachable node has the same "
+                + "version. It still votes on the other keys of their partitions.",
+                $"Start the members that are down. If their data is lost, run {AcceptLoss(type.Key)}.");
+        }
+
+        IEnumerable<IGrouping<string, ConsensusGroup>> ByType(Func<ConsensusGroup, bool> isAffected) =>
+            groups.Where(isAffected).GroupBy(static group => group.Id.Type);
+    }
+
+    private static string AcceptLoss(string type) => $"'dynamo bucket-type accept-loss {type} --confirm'";
+}

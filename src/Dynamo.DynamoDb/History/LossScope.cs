@@ -1,0 +1,63 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>Checks whether the losses that were accepted since a table's log began have left the table alone.</summary>
+internal static class LossScope
+{
+    /// <summary>Returns whether no lost partition has any part of a table, so that its history remains exact.</summary>
+    /// <exception cref="ApiException">The check cannot be completed, as while a lost partition is merging.</exception>
+    public static async Task<bool> Spares(TableStore store, TableDefinition table)
+    {
+        // Other regions and off-site timelines have state of their own, and start again with the log.
+        if (table is not { History: { Offsite: null } history, Replicas: null }) return false;
+
+        // For the deleted tables of older releases, only a restarted history shows that they need to be verified.
+        if (table.Archived is { Generation: null }) return false;
+        var request = new GetRequest(LogGeneration.KeyOfTables, new() { Timeout = TableStore.Timeout });
+        var outcome = await store.Execute(request with { MayWriteTables = true }).ConfigureAwait(false);
+        if (!outcome.IsSuccess) throw ApiException.From(outcome);
+        if (outcome is not Found { Siblings: [{ Value: { } value }] }
+            || LogGeneration.LostSince(history.Generation, value) is not { } lost) return false;
+
+        var (ring, log) = (store.Node.Ring, new TableLog(store, table));
+        var shards = Enumerable.Range(0, history.Log.Shards).Select(i => new LogShard(table.Bucket, history.Log, i));
+        if (lost.Contains(GroupOwners.CatalogPartition(ring)) || IsLost(log.CheckpointScope)
+            || shards.Any(shard => IsLost(shard.HeadKey()))) return false;
+
+        foreach (var partition in lost)
+            if (await HasItems(store, table, partition).ConfigureAwait(false)) return false;
+
+        // An item that is gone shows only in the log. Pages are spread evenly, so a long log fails before it is read.
+        var extent = await log.Drain().ConfigureAwait(false);
+        var pages = shards.SelectMany(shard => PagesOf(shard, extent));
+        if (pages.Any(page => IsLost(page.Shard.PageKey(page.Number)))) return false;
+        foreach (var (shard, number) in pages)
+        {
+            var slice = await log.Read(shard.Index, number, maxPages: 1).ConfigureAwait(false);
+            if (slice.Pages.Any(page => page.Entries.Any(entry => IsLost(entry.KeyIn(table.Bucket))))) return false;
+        }
+
+        return true;
+
+        bool IsLost(Key key) => lost.Contains(ring.PartitionOf(key));
+    }
+
+    private static IEnumerable<(LogShard Shard, long Number)> PagesOf(LogShard shard, LogExtent extent)
+    {
+        for (var page = extent.Starts[shard.Index].Page; page < extent.Ends[shard.Index].Page; page++)
+            yield return (shard, page);
+    }
+
+    private static async Task<bool> HasItems(TableStore store, TableDefinition table, PartitionId partition)
+    {
+        for (ScanCursor? next = new ScanCursor(partition); next is { } from;)
+        {
+            var request = new ScanRequest(table.Bucket, from, partition, Limit: 1) { Timeout = TableStore.Timeout };
+            var outcome = await store.Execute(request).ConfigureAwait(false);
+            var page = outcome as ScanPage ?? throw ApiException.From(outcome);
+            if (!page.Items.IsEmpty) return true;
+            next = page.Next;
+        }
+
+        return false;
+    }
+}
