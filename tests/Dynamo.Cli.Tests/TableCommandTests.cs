@@ -51,6 +51,7 @@ public sealed class TableCommandTests : TableCopyFixture
             Exits(0, await Run("sql", "SELECT * FROM orders;")).Text.Split('\n'));
         var updated = await Run("sql", "UPDATE orders SET Paid = 5 WHERE sk = 1 RETURNING MODIFIED NEW *", "--json");
         Assert.Equal("{\"Paid\":{\"N\":\"5\"}}\n", Exits(0, updated).Text);
+        Assert.Contains("Use --limit.", Exits(2, await Run("sql", "SELECT * FROM orders LIMIT 1")).Error);
         Exits(5, await Run("sql", Insert, "--parameters", Parameters));
         Exits(5, await Run("sql", "DELETE FROM orders WHERE sk = 1 AND Paid = 6"));
         Exits(2, await Run("sql", Insert));

@@ -13,8 +13,8 @@ internal static class ImportCommand
 
     private const string Details = """
         Directories: full and incremental exports of DynamoDB, 'dynamo export', dynamodump and Data Pipeline.
-        Files: DynamoDB JSON, the output of 'aws dynamodb scan', NoSQL Workbench models, CSV, plain JSON, and requests
-        for put-item, batch-write-item and transact-write-items. Files may be compressed with gzip.
+        Files: DynamoDB JSON, the output of 'aws dynamodb scan' and batch-get-item, NoSQL Workbench models, CSV, plain
+        JSON, and requests for put-item, batch-write-item and transact-write-items. Files may be compressed with gzip.
         A missing table is created if the source has its schema.
         An export's checksums are verified before anything is written, and every item is read back.
 

@@ -78,7 +78,7 @@ internal static class SqlCommand
     {
         try
         {
-            return StatementParser.Parse(sql, values);
+            return StatementParser.Parse(sql, values, limitOption: "--limit");
         }
         catch (ApiException invalid)
         {

@@ -33,6 +33,7 @@ internal sealed class ImportSources
 
     private readonly List<ExportDirectory> _exports = [];
     private readonly List<ImportSource> _others = [];
+    private long _retainedBytes;
 
     /// <summary>Returns a source for each table to import into.</summary>
     /// <param name="paths">The files and directories.</param>
@@ -128,9 +129,7 @@ internal sealed class ImportSources
             file = await TextFile.Open(File.OpenRead(path), cancel);
             if (format != ReadContext.Csv && FileKinds.IsDocument(file.Head, format == ReadContext.PlainJson))
                 AddDocument(path, file);
-            else if (format is null or ReadContext.DynamoDbJson && FileKinds.RejectText(file.Head) is { } error)
-                throw new InvalidDataException(error);
-            else _others.Add(new ImportSource(null, [new ItemFile(path) { Opened = file.IsPipe ? file : null }]));
+            else AddItems(path, file, isTyped: format is null or ReadContext.DynamoDbJson);
         }
         catch (Exception error) when (TextFile.Explain(error) is { } reason)
         {
@@ -142,19 +141,40 @@ internal sealed class ImportSources
         }
     }
 
+    private void AddItems(string path, TextFile file, bool isTyped)
+    {
+        var opened = file.IsPipe ? file : null;
+        if (isTyped && FileKinds.LeadingDefinition(file.Head) is (var table, var schema, IsAlone: false))
+        {
+            _others.Add(new ImportSource(table, [new ItemFile(path) { Opened = opened, DefinedTable = table }])
+            {
+                Define = name => FileSchema.Read(path, schema, name),
+            });
+        }
+        else if (isTyped && FileKinds.RejectText(file.Head) is { } error) throw new InvalidDataException(error);
+        else _others.Add(new ImportSource(null, [new ItemFile(path) { Opened = opened }]));
+    }
+
     private void AddDocument(string path, TextFile file)
     {
         using var text = file.Text;
         var document = TableDocument.Read(text);
-        var bytes = document.Bytes;
-        if (document.Tables.Count == 0) throw Invalid(path, "The model has no tables.");
+        if (document.Tables.Count == 0) throw Invalid(path, "It has no tables or items.");
+
+        // A file that is not retained is read again for each of its tables. The limit bounds the memory of many files.
+        var isRetained = file.IsPipe || (document.Tables.Count > 1 && _retainedBytes < TableDocument.MaxBytes);
+        if (isRetained) _retainedBytes += document.Bytes.Array!.Length;
+        List<string> remarks = [];
+        if (document.HasTransaction) remarks.Add($"The import of the transaction in {path} is not atomic.");
+        if (document.IncompleteTables.Select(Quote).ToList() is [_, ..] incomplete)
+            remarks.Add($"{path} has UnprocessedKeys, so it may lack items of {string.Join(", ", incomplete)}.");
         foreach (var (table, model) in document.Tables)
         {
-            var opened = file.IsPipe ? file with { Text = new MemoryStream(bytes.Array!, 0, bytes.Count) } : null;
-            _others.Add(new ImportSource(table, [new ItemFile(path) { Table = table, Opened = opened }])
+            var items = new ItemFile(path) { Table = table, Document = isRetained ? document : null };
+            _others.Add(new ImportSource(table, [items])
             {
                 Define = model is { } schema ? name => FileSchema.Read(path, schema, name) : null,
-                Remarks = document.HasTransaction ? [$"The import of the transaction in {path} is not atomic."] : [],
+                Remarks = remarks,
             });
         }
     }

@@ -50,9 +50,33 @@ internal static partial class FileKinds
     {
         var (text, members) = (Encoding.UTF8.GetString(head), FirstMembers(head));
         return Batch().IsMatch(text) || Transaction().IsMatch(text) || (!isPlain && Model().IsMatch(text))
+            || (BatchResponse().IsMatch(text) && members.ContainsKey("Responses") && members.Keys.All(static name =>
+                name is "Responses" or "UnprocessedKeys" or "ConsumedCapacity" or "ResponseMetadata" or "$metadata"))
             || (members.GetValueOrDefault("TableName") == JsonTokenType.String
                 && members.GetValueOrDefault("Item") == JsonTokenType.StartObject
                 && members.Keys.All(static name => PutParameter().IsMatch(name)));
+    }
+
+    /// <summary>Returns the definition of a table with which a text starts, or null.</summary>
+    /// <remarks>It is a request for CreateTable or a table's description. No attribute is a bare string.</remarks>
+    public static (string Table, JsonElement Schema, bool IsAlone)? LeadingDefinition(ReadOnlySpan<byte> text)
+    {
+        if (text.IndexOf("\"KeySchema\""u8) < 0) return null;
+        text = text.TrimStart("\uFEFF"u8);
+        var reader = new Utf8JsonReader(text);
+        try
+        {
+            var first = JsonElement.ParseValue(ref reader);
+            var table = JsonInput.Member(first, "Table") ?? JsonInput.Member(first, "TableDescription") ?? first;
+            return JsonInput.Member(table, "TableName") is { ValueKind: JsonValueKind.String } name
+                && JsonInput.Member(table, "KeySchema") is { ValueKind: JsonValueKind.Array }
+                    ? (name.GetString()!, table, text[(int)reader.BytesConsumed..].Trim(" \t\r\n\u001A"u8).IsEmpty)
+                    : null;
+        }
+        catch (Exception error) when (error is JsonException or ApiException or InvalidOperationException)
+        {
+            return null;
+        }
     }
 
     // Returns the first token of each member of the first object, as far as the head is valid JSON.
@@ -91,6 +115,12 @@ internal static partial class FileKinds
 
     [GeneratedRegex("""\A[\s\uFEFF]*\{.*"DataModel"\s*:\s*\[""", RegexOptions.Singleline)]
     private static partial Regex Model();
+
+    // A table's name is longer than that of a list's or a set's type.
+    [GeneratedRegex("""
+        "Responses"\s*:\s*\{\s*(\}|"[^"]{3,}"\s*:\s*\[)
+        """)]
+    private static partial Regex BatchResponse();
 
     [GeneratedRegex(@"\A(TableName|Item|Expected|(Condition|Expression|Return)\w+)\z")]
     private static partial Regex PutParameter();

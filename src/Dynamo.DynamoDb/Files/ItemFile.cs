@@ -40,6 +40,12 @@ internal sealed partial class ItemFile(string path)
     /// <summary>The table to read from a <see cref="TableDocument"/>; null for other files.</summary>
     public string? Table { get; init; }
 
+    /// <summary>That document if it is in memory; null to read it from the file.</summary>
+    public TableDocument? Document { get; init; }
+
+    /// <summary>The table whose definition precedes the items; null for none.</summary>
+    public string? DefinedTable { get; init; }
+
     /// <summary>The text of a pipe that has been opened already; otherwise null.</summary>
     public TextFile? Opened { get; init; }
 
@@ -62,15 +68,17 @@ internal sealed partial class ItemFile(string path)
         var last = 0L;
         try
         {
-            var file = Opened ?? await TextFile.Open(Content ?? File.OpenRead(path), cancel).ConfigureAwait(false);
-            using var text = file.Text;
+            var file = Document is not null ? null
+                : Opened ?? await TextFile.Open(Content ?? File.OpenRead(path), cancel).ConfigureAwait(false);
+            using var text = file?.Text ?? Stream.Null;
             Format = context is null || ExpectedItems is not null ? ReadContext.DynamoDbJson
-                : context.Format ?? DetectFormat(file.Head);
+                : context.Format ?? DetectFormat(file?.Head ?? []);
             var isPlain = Format == ReadContext.PlainJson;
             var json = new JsonItemReader(this, context?.Keys[0].Name, isPlain);
-            var lines = Table is not null ? TableDocument.Read(text).Items(Table, json, context)
-                : Format == ReadContext.Csv ? new CsvItemReader(this, context!).Read(file)
-                : (splitter = new JsonSplitter(text, splitsScans: !isPlain)).Parts().SelectMany(json.Read);
+            var lines = Table is not null ? (Document ?? TableDocument.Read(text)).Items(Table, json, context)
+                : Format == ReadContext.Csv ? new CsvItemReader(this, context!).Read(file!)
+                : (splitter = new JsonSplitter(text, splitsScans: !isPlain)).Parts()
+                    .Where(part => !IsDefinition(part)).SelectMany(json.Read);
             foreach (var line in lines)
             {
                 last = line.Line;
@@ -87,6 +95,14 @@ internal sealed partial class ItemFile(string path)
 
     /// <summary>Returns an error at a line.</summary>
     public ItemLine Failed(long line, string error) => new(this, line, null, error);
+
+    // In concatenated dumps, the next table's items must not go into this one.
+    private bool IsDefinition(JsonPart part)
+    {
+        if (DefinedTable is null || FileKinds.LeadingDefinition(part.Json.Span) is not var (table, _, _)) return false;
+        return table == DefinedTable ? true : throw new InvalidDataException(
+            $"The table {FileMessages.Quote(table)} begins here. Put each table in its own file.");
+    }
 
     // JSON lines may start with a bad line, and a CSV cell may have JSON on its lines, but with doubled quotes.
     private static string DetectFormat(byte[] head) =>

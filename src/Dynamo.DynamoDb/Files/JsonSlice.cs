@@ -21,6 +21,8 @@ internal readonly record struct JsonSlice(ReadOnlyMemory<byte> Utf8)
 
     public bool IsArray => Utf8.Span[0] == '[';
 
+    public bool IsObject => Utf8.Span[0] == '{';
+
     public bool IsString => Utf8.Span[0] == '"';
 
     /// <summary>Returns the concatenated values of a text.</summary>
@@ -46,7 +48,7 @@ internal readonly record struct JsonSlice(ReadOnlyMemory<byte> Utf8)
     }
 
     /// <summary>Returns an object's members that are not null.</summary>
-    public IEnumerable<(string Name, JsonSlice Value)> Members() => Utf8.Span[0] == '{'
+    public IEnumerable<(string Name, JsonSlice Value)> Members() => IsObject
         ? Read(Utf8, depth: 1).Where(static member => member.Value.Utf8.Span[0] != 'n')
         : throw ApiException.Serialization("An object is expected.");
 

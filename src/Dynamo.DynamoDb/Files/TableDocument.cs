@@ -3,18 +3,19 @@ using System.Text.Unicode;
 
 namespace Dynamo.DynamoDb;
 
-/// <summary>A file that names its tables: a NoSQL Workbench model, or write requests for the AWS CLI.</summary>
+/// <summary>A file that names its tables: a NoSQL Workbench model, write requests or BatchGetItem's output.</summary>
 /// <remarks>
 /// Its text is read whole, because a table's name and schema may follow its items. Only one item is parsed at a time.
 /// </remarks>
 internal sealed class TableDocument
 {
-    // Four times the limit of a BatchWriteItem request.
-    private const int MaxBytes = 64 << 20;
+    /// <summary>The largest file: four times the limit of a BatchWriteItem request.</summary>
+    public const int MaxBytes = 64 << 20;
 
     private const string Repaired = "Maps and lists in plain JSON, or with a repeated type, are converted.";
 
     private readonly OrderedDictionary<string, JsonElement?> _tables = [];
+    private readonly Dictionary<string, List<Extent>> _extents = [];
 
     private TableDocument(ArraySegment<byte> bytes) => Bytes = bytes;
 
@@ -27,6 +28,9 @@ internal sealed class TableDocument
     /// <summary>Whether the file has a request for <c>transact-write-items</c>.</summary>
     public bool HasTransaction { get; private set; }
 
+    /// <summary>The tables for which a response of BatchGetItem has unprocessed keys.</summary>
+    public HashSet<string> IncompleteTables { get; } = [];
+
     /// <summary>Reads one or more concatenated documents.</summary>
     /// <exception cref="InvalidDataException">The file is too large, malformed or has a condition.</exception>
     public static TableDocument Read(Stream utf8)
@@ -35,7 +39,7 @@ internal sealed class TableDocument
         if (!Utf8.IsValid(document.Bytes)) throw new InvalidDataException(JsonItemReader.EncodingError);
         try
         {
-            foreach (var part in document.Parts()) document._tables.TryAdd(part.Table, part.Schema);
+            document.FindTables();
             return document;
         }
         catch (JsonException error)
@@ -52,23 +56,24 @@ internal sealed class TableDocument
     /// <summary>Returns a table's items in the order of the file.</summary>
     public IEnumerable<ItemLine> Items(string table, JsonItemReader reader, ReadContext? context)
     {
-        var (line, counted, repaired) = (1L, 0, 0);
-        foreach (var part in Parts().Where(part => part.Table == table))
+        var repaired = 0;
+        foreach (var part in _extents.GetValueOrDefault(table) ?? [])
         {
-            foreach (var item in part.Items)
+            var position = part.Start;
+            var json = new JsonSlice(Bytes.AsMemory(position.Offset, part.Length));
+            foreach (var item in part.Kind is PartKind.Item or PartKind.KeyToDelete ? [json] : json.Elements())
             {
-                Bytes.AsSpan().Overlaps(item.Utf8.Span, out var offset);
-                line += Bytes.AsSpan(counted..offset).Count((byte)'\n');
-                counted = offset;
+                position = Advance(position, item);
+                var line = position.Line;
                 var read = reader.Read(line, item);
-                if (part.Schema is not null && read.Item is null
+                if (part.Kind == PartKind.ModelList && read.Item is null
                     && reader.Read(line, item, repairsModel: true) is { Item: { } } valid)
                 {
                     read = valid;
                     if (repaired++ == 0) context?.Note(read.Place, Repaired);
                 }
 
-                yield return part.AreKeysToDelete ? read with { IsDelete = true } : read;
+                yield return part.Kind == PartKind.KeyToDelete ? read with { IsDelete = true } : read;
             }
         }
     }
@@ -98,15 +103,15 @@ internal sealed class TableDocument
 
     private static Part OfModel(JsonSlice table)
     {
-        var lists = new List<IEnumerable<JsonSlice>>();
+        var lists = new List<JsonSlice>();
         var schema = JsonDialects.Build(writer =>
         {
             writer.WriteStartObject();
             foreach (var (name, value) in table.Members())
             {
-                if (name == "TableData") lists.Add(value.Elements());
+                if (name == "TableData") lists.Add(value);
                 else if (name == "TableFacets")
-                    lists.AddRange(value.Elements().Select(static it => it.Member("TableData")?.Elements() ?? []));
+                    lists.AddRange(value.Elements().Select(static it => it.Member("TableData")).OfType<JsonSlice>());
                 else
                 {
                     writer.WritePropertyName(name);
@@ -116,7 +121,7 @@ internal sealed class TableDocument
 
             writer.WriteEndObject();
         });
-        return new Part(Required(table, "TableName").Text(), lists.SelectMany(static list => list), schema);
+        return new Part(Required(table, "TableName").Text(), lists.FindAll(HasItems), PartKind.ModelList, schema);
     }
 
     private static Part OfAction(string action, JsonSlice request, string command)
@@ -129,12 +134,36 @@ internal sealed class TableDocument
         }
 
         var item = Required(request, action == "Put" ? "Item" : "Key");
-        return new Part(NameOf(Required(request, "TableName").Text()), [item], AreKeysToDelete: action == "Delete");
+        var kind = action == "Put" ? PartKind.Item : PartKind.KeyToDelete;
+        return new Part(NameOf(Required(request, "TableName").Text()), [item], kind);
     }
 
     private static IEnumerable<Part> OfBatch(JsonSlice tables) => tables.Members()
-        .Select(static table => new Part(NameOf(table.Name), table.Value.Elements()))
-        .Where(static part => part.Items.Any());
+        .Where(static table => HasItems(table.Value))
+        .Select(static table => new Part(NameOf(table.Name), [table.Value], PartKind.List));
+
+    private static bool HasItems(JsonSlice list) => list.Elements().Any();
+
+    // One pass records where each table's items are, so that reading a table costs only its own size.
+    private void FindTables()
+    {
+        var position = new Position(Offset: 0, Line: 1);
+        foreach (var part in Parts())
+        {
+            if (_tables.TryAdd(part.Table, part.Schema)) _extents[part.Table] = [];
+            foreach (var value in part.Values)
+            {
+                position = Advance(position, value);
+                _extents[part.Table].Add(new Extent(position, value.Utf8.Length, part.Kind));
+            }
+        }
+    }
+
+    private Position Advance(Position from, JsonSlice to)
+    {
+        Bytes.AsSpan().Overlaps(to.Utf8.Span, out var offset);
+        return new Position(offset, from.Line + Bytes.AsSpan(from.Offset..offset).Count((byte)'\n'));
+    }
 
     private IEnumerable<Part> Parts() =>
         JsonSlice.Values(Bytes.AsMemory().TrimStart("\uFEFF"u8).TrimEnd((byte)0x1A)).SelectMany(PartsOf);
@@ -146,6 +175,7 @@ internal sealed class TableDocument
         {
             if (name == "DataModel") return value.Elements().Select(OfModel);
             if (name == "RequestItems") return OfBatch(value);
+            if (name == "Responses" && value.IsObject) return OfResponse(value, root.Member("UnprocessedKeys"));
             if (name == "TransactItems") return OfTransaction(value);
             if (name == "TableName" && value.IsString) return [OfAction("Put", root, "put-item")];
         }
@@ -160,6 +190,23 @@ internal sealed class TableDocument
             .Select(static action => OfAction(action.Name, action.Value, "transact-write-items"));
     }
 
-    private sealed record Part(
-        string Table, IEnumerable<JsonSlice> Items, JsonElement? Schema = null, bool AreKeysToDelete = false);
+    private IEnumerable<Part> OfResponse(JsonSlice tables, JsonSlice? unprocessed)
+    {
+        foreach (var (table, _) in unprocessed?.Members() ?? []) IncompleteTables.Add(NameOf(table));
+        return OfBatch(tables);
+    }
+
+    private enum PartKind
+    {
+        Item,
+        KeyToDelete,
+        List,
+        ModelList,
+    }
+
+    private sealed record Part(string Table, List<JsonSlice> Values, PartKind Kind, JsonElement? Schema = null);
+
+    private readonly record struct Position(int Offset, int Line);
+
+    private readonly record struct Extent(Position Start, int Length, PartKind Kind);
 }

@@ -31,12 +31,14 @@ internal sealed partial class StatementParser
     }
 
     /// <summary>Parses a statement, with a value for each question mark.</summary>
+    /// <remarks>The error for a LIMIT clause recommends <paramref name="limitOption"/>.</remarks>
     /// <exception cref="ApiException">The statement is invalid, whatever its table.</exception>
-    public static Statement Parse(string text, IReadOnlyList<AttributeValue> parameters)
+    public static Statement Parse(
+        string text, IReadOnlyList<AttributeValue> parameters, string limitOption = "the Limit parameter")
     {
         var parser = new StatementParser(text, parameters);
         var statement = parser.ParseStatement();
-        parser.Finish();
+        parser.Finish(limitOption);
         return statement;
     }
 
@@ -53,10 +55,10 @@ internal sealed partial class StatementParser
         return string.Concat(path.Steps.Skip(last));
     }
 
-    private void Finish()
+    private void Finish(string limitOption)
     {
         if (Array.Find(UnsupportedClauses, _tokens.IsAt) is { } clause)
-            throw Invalid($"Unsupported clause: {clause}{(clause == "LIMIT" ? ". Use the Limit parameter." : "")}");
+            throw Invalid($"Unsupported clause: {clause}{(clause == "LIMIT" ? $". Use {limitOption}." : "")}");
         _tokens.Accept(";");
         if (_tokens.Kind != StatementToken.End) throw _tokens.Error("Unexpected token after expression");
         if (_usedParameters < _parameters.Count) throw WrongParameterCount();

@@ -30,13 +30,32 @@ public sealed class ForeignFileTests : IDisposable
     [InlineData("{'Resources':{'M':{'Type':{'S':'AWS::DynamoDB::Table'}}}}")]
     [InlineData("{'TableName':{'S':'other'},'Item':{'S':'a'},'Key':{'S':'a'}}")]
     [InlineData("[{'Put':{'M':{'Item':{'S':'a'}}}}]")]
+    [InlineData("{'Responses':{'SS':['a']}}")]
     public async Task Items_that_resemble_another_format_are_items(string text) =>
         Assert.Null(Assert.Single(Assert.Single(await Open(text)).Files).Table);
 
-    private async Task<List<ImportSource>> Open(string text)
+    [Fact]
+    public async Task A_model_is_read_once_for_all_its_tables()
+    {
+        var tables = Enumerable.Range(1, 300).Select(static i => $"{{'TableName':'t-{i}','TableData':[{{}}]}}");
+        var sources = await Open($"{{'DataModel':[{string.Join(",\n", tables)}]}}", table: null);
+        File.Delete(_folder.File("file"));
+
+        List<long> lines = [];
+        foreach (var source in sources) await source.Files[0].Read(Add, CancellationToken.None);
+        Assert.Equal(Enumerable.Range(1, 300).Select(static line => (long)line), lines);
+
+        ValueTask Add(DynamoDb.ItemLine item)
+        {
+            lines.Add(item.Line);
+            return default;
+        }
+    }
+
+    private async Task<List<ImportSource>> Open(string text, string? table = "orders")
     {
         await File.WriteAllBytesAsync(_folder.File("file"), Encoding.Latin1.GetBytes(text.Replace('\'', '"')));
         var options = new ImportOptions(ExistingItems.Reported, null, new Dictionary<string, string>());
-        return await ImportSources.Open([_folder.File("file")], "orders", options, CancellationToken.None);
+        return await ImportSources.Open([_folder.File("file")], table, options, CancellationToken.None);
     }
 }

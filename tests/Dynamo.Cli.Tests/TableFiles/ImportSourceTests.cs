@@ -47,6 +47,31 @@ public sealed class ImportSourceTests : TableCopyFixture
     }
 
     [Fact]
+    public async Task The_output_of_batch_get_item_is_imported_with_a_warning_for_unprocessed_keys()
+    {
+        await CreateOrders();
+        var output = Save("got.json", $$"""
+            {'Responses':{'other':[],'orders':[{{Row(1, "a")}},{{Row(2, "b")}}]},
+             'UnprocessedKeys':{'orders':{'Keys':[{{Key(3)}}]} },'ConsumedCapacity':[{'TableName':'orders'}]}
+            {'UnprocessedKeys':{},'Responses':{'orders':[{{Row(4, "d")}}]} }
+            """);
+        Assert.Contains("has UnprocessedKeys", Exits(0, await Run(output)).Error);
+        Assert.Equal("1=a 2=b 4=d", await States(_cluster));
+    }
+
+    [Fact]
+    public async Task A_leading_definition_creates_the_table_and_that_of_another_table_ends_the_file()
+    {
+        var definition = Schema.ReplaceLineEndings("")["{'Table':".Length..^1];
+        Exits(0, await Run(Save("dump.json", $"\uFEFF{definition}\r\n{Row(1, "a")}\r\n{Row(2, "b")}\r\n")));
+        Assert.Equal("1=a 2=b", await States(_cluster, "by-state"));
+
+        var two = Save("two.json", $"{Schema}\n{Row(3, "c")}\n{definition.Replace("orders", "other")}\n{Row(4, "d")}");
+        Assert.Contains("The table 'other' begins here", Exits(1, await Run(two)).Error);
+        Assert.Equal("1=a 2=b 3=c", await States(_cluster));
+    }
+
+    [Fact]
     public async Task A_models_maps_may_be_plain_or_repeat_their_type_but_a_mistyped_one_is_an_error()
     {
         await CreateOrders();
