@@ -40,7 +40,7 @@ internal sealed class Histories(TableStore store, Catalog catalog, TimeProvider 
         var generation = await ReadGeneration(table).ConfigureAwait(false);
         var history = new TableHistory(log, generation) { CompleteAt = DateTimeOffset.UnixEpoch };
         if (viewType is not null) history = history.WithStream(viewType, table.CreatedAt, new long[log.Shards]);
-        return table with { History = history };
+        return table with { History = Numbered(history, previous: null) };
     }
 
     /// <summary>Changes a table's definition, which first gets a history unless it has one.</summary>
@@ -65,7 +65,11 @@ internal sealed class Histories(TableStore store, Catalog catalog, TimeProvider 
                 isOutdated = current.Id != read.Id || current.History?.Log != read.History?.Log
                     || current.History?.DisablingStream()?.CreatedAt != read.History?.DisablingStream()?.CreatedAt;
                 var started = current with { History = current.History ?? new TableHistory(log, extent.Generation) };
-                return isOutdated ? current : change(started, [.. extent.Ends.Select(static end => end.Page)]);
+                if (isOutdated) return current;
+                var changed = change(started, [.. extent.Ends.Select(static end => end.Page)]);
+                return changed.History is { } next
+                    ? changed with { History = Numbered(next, current.History) }
+                    : changed;
             }).ConfigureAwait(false);
             if (!isOutdated) return table;
         }
@@ -126,7 +130,7 @@ internal sealed class Histories(TableStore store, Catalog catalog, TimeProvider 
             ? current with
             {
                 History = isSpared ? history with { Generation = generation }
-                    : history.Restart(generation, time.GetUtcNow()) with
+                    : Numbered(history.Restart(generation, time.GetUtcNow()), history) with
                     {
                         ObsoleteLogs = history.ObsoleteLogs.Add(old.Log),
                     },
@@ -154,6 +158,9 @@ internal sealed class Histories(TableStore store, Catalog catalog, TimeProvider 
         if (completed?.History?.Log == history.Log) await log.Store(checkpoint).ConfigureAwait(false);
         return completed;
     }
+
+    private TableHistory Numbered(TableHistory history, TableHistory? previous) =>
+        history.WithNewStreamAt(store.Node.View()?.FormatLevel ?? 0, previous);
 
     private LogId NewLog() => TableHistory.NewLog(store.Node.Ring.Nodes.Length);
 

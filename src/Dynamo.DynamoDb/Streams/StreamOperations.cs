@@ -57,9 +57,9 @@ internal static class StreamOperations
             var (start, end) = (stream.Definition.Starts[shard], stream.EndOf(shard));
             json.WriteString("ShardId", stream.ShardId(shard));
             json.WriteStartObject("SequenceNumberRange");
-            json.WriteString("StartingSequenceNumber", TableStream.SequenceNumber(start, 0));
+            json.WriteString("StartingSequenceNumber", stream.SequenceNumber(shard, start, 0));
             if (end != long.MaxValue)
-                json.WriteString("EndingSequenceNumber", TableStream.SequenceNumber(end, end > start ? -1 : 0));
+                json.WriteString("EndingSequenceNumber", stream.SequenceNumber(shard, end, end > start ? -1 : 0));
             json.WriteEndObject();
         });
         if (shards.Count > limit) json.WriteString("LastEvaluatedShardId", stream.ShardId(shards[limit - 1]));
@@ -99,7 +99,7 @@ internal static class StreamOperations
         }
         else if (sequence is not null)
         {
-            (page, index) = TableStream.ParseSequenceNumber(sequence) ?? (-1, 0);
+            (page, index) = TableStream.ParseSequenceNumber(sequence, shard) ?? (-1, 0);
 
             // A consumer can have read past the end of a disabled stream while the caches still showed it as enabled.
             if (page < stream.Definition.Starts[shard] || (page, index).CompareTo((extent.Ends[shard].Page, 0)) > 0)

@@ -51,7 +51,7 @@ internal sealed class StreamRecord
         Write(json, "Keys", _keys);
         Write(json, "NewImage", _new);
         Write(json, "OldImage", _old);
-        json.WriteString("SequenceNumber", TableStream.SequenceNumber(_position.Page, _position.Index));
+        json.WriteString("SequenceNumber", _stream.SequenceNumber(_position.Shard, _position.Page, _position.Index));
         json.WriteNumber("SizeBytes", Size);
         json.WriteString("StreamViewType", _stream.Definition.ViewType);
         json.WriteEndObject();

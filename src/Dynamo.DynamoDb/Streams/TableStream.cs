@@ -7,7 +7,10 @@ namespace Dynamo.DynamoDb;
 /// <summary>A stream together with its table, and the names of its shards and records.</summary>
 internal sealed record TableStream(TableDefinition Table, StreamDefinition Definition)
 {
-    private static readonly BigInteger FirstSequenceNumber = BigInteger.Pow(10, 20);
+    // A unique sequence number ends with two digits for the shard. Its first digit tells it from the other kind.
+    private const int ShardFactor = 100;
+
+    private static readonly BigInteger FirstNumber = BigInteger.Pow(10, 20), FirstUniqueNumber = 2 * FirstNumber;
 
     public string Arn => Definition.ArnIn(Table);
 
@@ -56,15 +59,24 @@ internal sealed record TableStream(TableDefinition Table, StreamDefinition Defin
     public static ApiException NotFound((string Table, string Label) name) => ApiException.ResourceNotFound(
         $"Requested resource not found: Stream: {TableDefinition.ArnOf(name.Table)}/stream/{name.Label} not found");
 
-    public static string SequenceNumber(long page, int index) =>
-        (FirstSequenceNumber + ((BigInteger)page * LogPage.MaxEntries) + index).ToString(CultureInfo.InvariantCulture);
-
-    /// <summary>Returns the page and index that a sequence number names, or null if it names none.</summary>
-    public static (long Page, int Index)? ParseSequenceNumber(string text) =>
-        BigInteger.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
-        && number - FirstSequenceNumber is var offset && offset >= 0 && offset <= long.MaxValue
+    /// <summary>Returns the page and index that a sequence number names in a shard, or null if it names none.</summary>
+    public static (long Page, int Index)? ParseSequenceNumber(string text, int shard)
+    {
+        if (!BigInteger.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)) return null;
+        var isUnique = number >= FirstUniqueNumber;
+        if (isUnique && number % ShardFactor != shard) return null;
+        var offset = isUnique ? (number - FirstUniqueNumber) / ShardFactor : number - FirstNumber;
+        return offset >= 0 && offset <= long.MaxValue
             ? ((long)offset / LogPage.MaxEntries, (int)((long)offset % LogPage.MaxEntries))
             : null;
+    }
+
+    public string SequenceNumber(int shard, long page, int index)
+    {
+        var offset = ((BigInteger)page * LogPage.MaxEntries) + index;
+        return (Definition.HasUniqueNumbers ? FirstUniqueNumber + (offset * ShardFactor) + shard : FirstNumber + offset)
+            .ToString(CultureInfo.InvariantCulture);
+    }
 
     /// <summary>Returns a shard's id. The Kinesis adapter reads the time of its creation from it.</summary>
     public string ShardId(int shard) =>

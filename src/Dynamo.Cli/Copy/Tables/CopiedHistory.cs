@@ -27,7 +27,7 @@ internal static class CopiedHistory
         TableDefinition source, CopyTarget target, CancellationToken cancel) =>
         Begin(ViewTypeOf(source), RecoveryDaysOf(source), target.Reader.Nodes) is { } history
         && await target.LogGeneration(history.Log, cancel) is { } generation
-            ? history with { Generation = generation }
+            ? history.WithNewStreamAt(await target.ProtocolLevel(cancel), null) with { Generation = generation }
             : null;
 
     /// <summary>Describes each setting that the source has enabled, and that differs in the target.</summary>

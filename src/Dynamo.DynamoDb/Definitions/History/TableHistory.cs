@@ -52,6 +52,13 @@ internal sealed record TableHistory(LogId Log, long Generation)
         return this with { Streams = Streams.Add(stream) };
     }
 
+    /// <summary>Gives a stream that the previous history lacks the sequence numbers of a protocol level.</summary>
+    public TableHistory WithNewStreamAt(int level, TableHistory? previous) =>
+        level >= StreamDefinition.UniqueNumbersLevel && EnabledStream() is { } stream
+        && stream.CreatedAt != previous?.EnabledStream()?.CreatedAt
+            ? this with { Streams = Streams.SetItem(Streams.Length - 1, stream with { HasUniqueNumbers = true }) }
+            : this;
+
     /// <summary>Returns the history with its open stream, if any, ending at the given ends of the shards.</summary>
     /// <remarks>If there are no ends, the stream is left disabling.</remarks>
     public TableHistory WithoutStream(DateTimeOffset now, IEnumerable<long> ends) =>
@@ -78,6 +85,12 @@ internal sealed record TableHistory(LogId Log, long Generation)
 /// <param name="Starts">The number of each shard's first page.</param>
 internal sealed record StreamDefinition(string ViewType, DateTimeOffset CreatedAt, ImmutableArray<long> Starts)
 {
+    public const int UniqueNumbersLevel = 11;
+
+    /// <summary>Whether sequence numbers include the shard. It never changes, because consumers compare them.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool HasUniqueNumbers { get; init; }
+
     public DateTimeOffset? DisabledAt { get; init; }
 
     /// <summary>The number after each shard's last page, or none while the stream is enabled or disabling.</summary>
