@@ -19,6 +19,11 @@ metadata:
   name: dynamo
 data:
   layout: "256 partitions and the zones []"
+  reloadable.conf: |
+    include "node.conf"
+    dynamo.dynamodb.access-keys = [
+      { id = admin, may = administer, secret-file = "/etc/dynamo-tls/token" }
+    ]
   node.conf: |
     dynamo {
       cluster {
@@ -110,7 +115,7 @@ spec:
     metadata:
       labels: { app: dynamo }
       annotations:
-        checksum/config: "d9cf788790f2621701576c698932d306905007b570db230e1bbab3893266540d"
+        checksum/config: "0a8d66b9916caae0836908d8536a8084e6dacdddc594e049cfa3e83a72968280"
     spec:
       # Must exceed shutdown-delay and drain-timeout, plus the longest time that preStop takes.
       terminationGracePeriodSeconds: 690
@@ -143,7 +148,7 @@ spec:
       containers:
         - name: dynamo
           # Nodes beyond the initial members must set their own address; initial members must not.
-          # Newer settings are not in the ConfigMap, which pods of earlier versions still read during an upgrade.
+          # Newer settings are not in node.conf, which pods of earlier versions still read during an upgrade.
           command: ["bash", "-c"]
           args:
             - |
@@ -153,11 +158,17 @@ spec:
               while [ -e "$hold" ]; do sleep 1; done
               ordinal=${POD_NAME##*-}
               if [ "$ordinal" -ge 3 ]; then set -- -D "dynamo.node.address=$POD_NAME.dynamo:9001"; fi
-              exec dotnet Dynamo.Node.dll --config /etc/dynamo/node.conf "$@" \
+              # The kubelet updates each volume in its own time, so a new key's secret may arrive after its entry.
+              state() { cat /etc/dynamo/reloadable.conf; echo /etc/dynamo-tls/*; }
+              node=$BASHPID seen=$(state)
+              while sleep 5 && kill -0 $node 2>/dev/null; do
+                now=$(state)
+                if [ "$now" != "$seen" ]; then seen=$now; kill -HUP $node; fi
+              done &
+              exec dotnet Dynamo.Node.dll --config /etc/dynamo/reloadable.conf "$@" \
                 -D 'dynamo.remote.tls.ca-file=/etc/dynamo-tls/ca.crt' \
                 -D 'dynamo.http.shutdown-delay=10s' \
-                -D 'dynamo.dynamodb.port=8000' \
-                -D 'dynamo.dynamodb.access-keys=[{"id":"admin","may":"administer","secret-file":"/etc/dynamo-tls/token"}]'
+                -D 'dynamo.dynamodb.port=8000'
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }

@@ -16,22 +16,21 @@ namespace Dynamo.Actors;
 public sealed class LineLogger : UntypedActor
 {
     private const string OwnPrefix = "dynamo.";
-    private readonly LogLevel _akkaLevel;
     private readonly LogFormat _format;
+    private LogLevel _akkaLevel;
 
     /// <summary>Creates a logger from its actor system's settings.</summary>
     public LineLogger()
     {
         var config = Context.System.Settings.Config;
         _format = config.GetString("dynamo.log.format", "text") == "json" ? LogFormat.Json : LogFormat.Text;
-        _akkaLevel = config.GetString("dynamo.log.akka", "error") switch
-        {
-            "debug" => LogLevel.DebugLevel,
-            "info" => LogLevel.InfoLevel,
-            "warning" => LogLevel.WarningLevel,
-            _ => LogLevel.ErrorLevel,
-        };
+        _akkaLevel = LevelOf(config.GetString("dynamo.log.akka", "error"));
+        Context.System.EventStream.Subscribe(Self, typeof(LevelChange));
     }
+
+    /// <summary>Changes <c>dynamo.log.akka</c> for an actor system's logger.</summary>
+    internal static void SetAkkaLevel(ActorSystem system, string level) =>
+        system.EventStream.Publish(new LevelChange(LevelOf(level)));
 
     /// <summary>Publishes an event to an actor system's loggers.</summary>
     internal static void Write(ActorSystem system, NodeEvent nodeEvent) => system.EventStream.Publish(nodeEvent.Level switch
@@ -58,11 +57,22 @@ public sealed class LineLogger : UntypedActor
             case InitializeLogger:
                 Sender.Tell(new LoggerInitialized());
                 break;
+            case LevelChange change:
+                _akkaLevel = change.Level;
+                break;
             case LogEvent line:
                 Write(line);
                 break;
         }
     }
+
+    private static LogLevel LevelOf(string name) => name switch
+    {
+        "debug" => LogLevel.DebugLevel,
+        "info" => LogLevel.InfoLevel,
+        "warning" => LogLevel.WarningLevel,
+        _ => LogLevel.ErrorLevel,
+    };
 
     private void Write(LogEvent line)
     {
@@ -86,4 +96,6 @@ public sealed class LineLogger : UntypedActor
         var cause = line.Cause is null ? "" : $" ({line.Cause.GetType().Name}: {line.Cause.Message})";
         return new NodeEvent(level, EventNames.Akka, source, $"{line.Message}{cause}");
     }
+
+    private sealed record LevelChange(LogLevel Level) : INoSerializationVerificationNeeded;
 }

@@ -140,6 +140,7 @@ internal static class CommandLine
         root.Subcommands.Add(PropsCommand.Create(session));
         root.Subcommands.Add(BucketTypeCommand.Create(session));
         root.Subcommands.Add(SettingsCommand.Create(session));
+        root.Subcommands.Add(ReloadCommand.Create(session));
         root.Subcommands.Add(RepairCommand.Create(session));
         root.Subcommands.Add(BackupCommand.Create(session));
         root.Subcommands.Add(RestoreCommand.Create(session));

@@ -46,7 +46,8 @@ internal static class ClientTelemetry
         if (!outcome.IsSuccess)
         {
             tags.Add("error.type", outcome.GetType().Name);
-            activity?.SetTag("error.type", outcome.GetType().Name).SetStatus(ActivityStatusCode.Error, outcome.Message);
+            activity?.SetTag("error.type", outcome.GetType().Name)
+                .SetStatus(ActivityStatusCode.Error, TracedOutcome.Describe(outcome));
         }
 
         Duration.Record(Stopwatch.GetElapsedTime(began).TotalSeconds, tags);

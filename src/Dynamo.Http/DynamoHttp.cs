@@ -74,6 +74,9 @@ public sealed class DynamoHttp : IAsyncDisposable
     /// <param name="limit">Stops waiting when cancelled.</param>
     public Task Drain(CancellationToken limit) => _dispatcher.Drain(limit);
 
+    /// <inheritdoc cref="Secrets.Prepare"/>
+    internal Action PrepareTokens(IReadOnlyList<AccessToken> tokens) => _secrets.Prepare(tokens);
+
     /// <summary>Checks a request of the .NET client against this server's tokens.</summary>
     internal DynamoError? Authorize(BucketAdminRequest request, bool isLocalOnly) =>
         ClientAuthorization.Check(request, _secrets, isLocalOnly);

@@ -67,6 +67,9 @@ public sealed record HttpOptions
     /// <summary>The settings of off-site backups; null if they have no location.</summary>
     internal Platform.OffsiteSettings? Offsite { get; init; }
 
+    /// <summary>Reloads the node's configuration file; null if an application configures the node.</summary>
+    internal Func<Task<ReloadResult>>? Reload { get; init; }
+
     internal ConnectionLimiter Connections { get; init; } = ConnectionLimiter.Shared;
 
     /// <summary>A security warning to log at startup, or "" if there is none.</summary>

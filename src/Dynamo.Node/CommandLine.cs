@@ -15,6 +15,7 @@ internal sealed record CommandLine(string? Config, IReadOnlyList<string> Assignm
           --reference     print every setting with its unit, range and default
           --service LOG   run as a Windows service that logs to the file LOG; see docs/operations/windows.md
 
+        SIGHUP reloads credentials and some other settings from FILE; see docs/operations/reload.md.
         Set OTEL_EXPORTER_OTLP_ENDPOINT to export traces; see docs/reference/traces.md.
 
         Exits with 0 after SIGTERM or Ctrl-C, once in-flight requests have completed (a second signal exits immediately),

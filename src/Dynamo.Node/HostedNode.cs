@@ -25,6 +25,7 @@ public sealed class HostedNode : IAsyncDisposable
     private readonly TaskCompletionSource _stop = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly NodeStorage _storage;
     private readonly ShutdownDelay _shutdownDelay;
+    private readonly ConfigReloader? _reloader;
 
     // It has no timer, and is not disposed, so that a late Drain still works.
     private readonly CancellationTokenSource _stopping = new();
@@ -40,8 +41,16 @@ public sealed class HostedNode : IAsyncDisposable
     private readonly List<HttpPeer> _peers = [];
     private int _disposed;
 
-    private HostedNode(NodeConfig config, Action<NodeEvent>? log)
+    private HostedNode(NodeConfig config, Action<NodeEvent>? log, bool reloads)
     {
+        if (reloads)
+        {
+            _reloader = new ConfigReloader(config, PrepareCredentials);
+            var settings = config.Node.Settings with { Reloaded = () => _reloader.Current.Node.Settings };
+            var s3 = config.S3 is null ? null : config.S3 with { Reloaded = () => _reloader.Current.S3! };
+            config = config with { Node = config.Node with { Settings = settings }, S3 = s3 };
+        }
+
         // Disables Akka's loggers, because the caller's callback receives the events.
         _config = log is null ? config : config with { Hocon = ConfigurationFactory.ParseString("akka.loggers = []").WithFallback(config.Hocon) };
         _log = log;
@@ -81,10 +90,17 @@ public sealed class HostedNode : IAsyncDisposable
     /// <exception cref="HttpStartException">The HTTP port cannot be bound.</exception>
     /// <exception cref="StorageOpenException">The data directory cannot be used.</exception>
     /// <exception cref="DynamoStartException">The node cannot start for another reason; see the message.</exception>
-    public static async Task<HostedNode> StartAsync(NodeConfig config, Action<NodeEvent>? log = null)
+    public static Task<HostedNode> StartAsync(NodeConfig config, Action<NodeEvent>? log = null) =>
+        StartAsync(config, log, reloads: false);
+
+    /// <summary>Reloads the configuration file of a node that was started with that ability.</summary>
+    internal Task<ReloadResult> Reload() => _reloader!.Reload();
+
+    // Only dynamo-node reloads. An application may have changed the loaded settings, which a reload would undo.
+    internal static async Task<HostedNode> StartAsync(NodeConfig config, Action<NodeEvent>? log, bool reloads)
     {
         ArgumentNullException.ThrowIfNull(config);
-        var node = new HostedNode(config, log);
+        var node = new HostedNode(config, log, reloads);
         try
         {
             await node.Start().ConfigureAwait(false);
@@ -153,8 +169,8 @@ public sealed class HostedNode : IAsyncDisposable
         {
             Host = _config.HttpHost,
             Port = _config.HttpPort,
-            BearerToken = _config.HttpTokenFile.Length == 0 ? _config.HttpToken : null,
-            Tokens = [.. Tokens()],
+            Tokens = [.. TokensOf(_config)],
+            Reload = _reloader is null ? null : Reload,
             Certificate = _config.HttpCertificate,
             CertificatePassword = _config.HttpCertificatePassword,
             CertificateKeyFile = _config.HttpCertificateKeyFile,
@@ -211,12 +227,22 @@ public sealed class HostedNode : IAsyncDisposable
     {
         Actors.AnnounceHttp(_config.AnnouncedHttp(_http!.Port));
         Actors.AuthorizeWith(request => _http.Authorize(request, _config.IsLocalOnly), _http.CallerOf);
+        _reloader?.Attach(Actors);
     }
 
-    private IEnumerable<AccessToken> Tokens()
+    private Action?[] PrepareCredentials(NodeConfig config) =>
+    [
+        _http!.PrepareTokens([.. TokensOf(config)]),
+        _riak?.PrepareTokens([.. TokensOf(config)]),
+        config.DynamoDbPort is null ? null : _dynamoDb!.PrepareKeys(config.DynamoDbAccessKeys.Select(AccessKeyOf)),
+    ];
+
+    private static IEnumerable<AccessToken> TokensOf(NodeConfig config)
     {
-        if (_config.HttpTokenFile.Length > 0) yield return new AccessToken("", Right.Administer) { File = _config.HttpTokenFile };
-        foreach (var token in _config.HttpTokens)
+        var main = new AccessToken("", Right.Administer);
+        if (config.HttpTokenFile.Length > 0) yield return main with { File = config.HttpTokenFile };
+        else if (config.HttpToken is not null) yield return main with { Token = config.HttpToken };
+        foreach (var token in config.HttpTokens)
             yield return new AccessToken(token.Name, Enum.Parse<Right>(token.May, ignoreCase: true)) { Token = token.Token, File = token.File };
     }
 

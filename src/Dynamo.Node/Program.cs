@@ -16,6 +16,14 @@ var signalDebounce = TimeSpan.FromSeconds(1);
 using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
 
+// On Windows, SIGHUP means that the console is closing.
+var started = new TaskCompletionSource<HostedNode>(TaskCreationOptions.RunContinuationsAsynchronously);
+using var hangUp = OperatingSystem.IsWindows() ? null : PosixSignalRegistration.Create(PosixSignal.SIGHUP, context =>
+{
+    context.Cancel = true;
+    _ = Reload();
+});
+
 UnicodeConsole.Enable();
 try
 {
@@ -44,7 +52,8 @@ async Task<int> Run(CommandLine command)
     // Fail on a missing SQLite library before the data directory is touched.
     if (config.Storage is not null) SqliteLibrary.Load();
     using var traces = TraceExport.Start(config, Console.Out, Console.Error);
-    await using var node = await HostedNode.StartAsync(config);
+    await using var node = await HostedNode.StartAsync(config, log: null, reloads: true);
+    started.SetResult(node);
     Print($"{self} listening on {node.ListenUrl} ({node.Actors.Address})");
     if (node.DynamoDbUrl.Length > 0) Print($"{self} serves the DynamoDB API on port {new Uri(node.DynamoDbUrl).Port}");
     ParentPipe.Watch(() => stop.TrySetResult());
@@ -52,6 +61,8 @@ async Task<int> Run(CommandLine command)
     await node.Drain();
     return stop.Task.IsCompleted ? clean : Fail(failed, "The actor system terminated unexpectedly.");
 }
+
+async Task Reload() => await (await started.Task).Reload();
 
 void Stop(PosixSignalContext context)
 {

@@ -33,6 +33,9 @@ public sealed class DynamoRiak : IAsyncDisposable
     /// <summary>The bound port, which is the assigned one if port 0 was requested.</summary>
     public int Port { get; private set; }
 
+    /// <inheritdoc cref="Secrets.Prepare"/>
+    internal Action PrepareTokens(IReadOnlyList<AccessToken> tokens) => _secrets.Prepare(tokens);
+
     /// <summary>Starts a Protocol Buffers server for a node.</summary>
     /// <param name="node">The node to serve. It is not disposed with the server.</param>
     /// <param name="options">The node's HTTP settings, with a different port.</param>

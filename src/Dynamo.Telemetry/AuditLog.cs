@@ -84,7 +84,7 @@ internal sealed class AuditLog(string node, TimeProvider time, Action<NodeEvent>
         ("node", node), ("api", entry.Api), ("action", TerminalText.Escape(entry.Action)),
         ("target", TerminalText.Escape(entry.Target)), ("outcome", entry.Outcome),
         ("caller", TerminalText.Escape(entry.Caller)), ("address", entry.Address), ("request_id", entry.RequestId),
-        ("times", times)));
+        ("times", times), ("change", TerminalText.Escape(entry.Change))));
 }
 
 /// <summary>A request in the audit log. Text from the client must have passed <see cref="ShownText"/>.</summary>
@@ -93,6 +93,9 @@ internal sealed record AuditEntry(
 {
     /// <summary>The caller of a request without valid credentials.</summary>
     public const string Anonymous = "anonymous";
+
+    /// <summary>The settings that the request sets, with their new values; empty for none.</summary>
+    public string Change { get; init; } = "";
 
     public static string NewRequestId() => $"{Guid.NewGuid():N}";
 

@@ -67,6 +67,8 @@ public static class EventNames
     public const string SecretTaken = "secret_taken";
     /// <summary>A changed token, certificate or cluster key file is invalid and was not loaded.</summary>
     public const string SecretRefused = "secret_refused";
+    public const string ConfigReloaded = "config_reloaded";
+    public const string ConfigRejected = "config_rejected";
     public const string TokenFileWarning = "token_file_warning";
     public const string RehearsalFailed = "rehearsal_failed";
     /// <summary>The background work for DynamoDB tables has failed, and will be retried.</summary>

@@ -108,7 +108,7 @@ internal sealed class RequestTraces(string cluster, string node, bool withKeys) 
             if (ended.Outcome is Found found) activity.SetTag("dynamo.siblings", found.Siblings.Length);
             if (ended.Outcome is Matches matches) activity.SetTag("dynamo.matches", matches.Places.Length);
             if (ended.Outcome is not ({ IsSuccess: true } or ConditionFailed))
-                activity.SetStatus(ActivityStatusCode.Error, ended.Outcome.Message);
+                activity.SetStatus(ActivityStatusCode.Error, TracedOutcome.Describe(ended.Outcome));
         }
 
         Stop(activity);

@@ -41,7 +41,10 @@ public sealed partial class DeploymentTests
             Assert.Equal(3, Regex.Count(Yaml, "(port|containerPort): 9001"));
             var arguments = Regex.Matches(Yaml, "-D '(.+)'")
                 .Select(match => match.Groups[1].Value.Replace("/etc/dynamo-tls", folder.Replace('\\', '/')));
-            var started = NodeConfig.Load(file, arguments);
+            var reloadable = Path.Combine(folder, "reloadable.conf");
+            File.WriteAllText(reloadable, Regex.Match(Yaml, @"(?s)reloadable\.conf: \|(.+?)node\.conf: ").Groups[1]
+                .Value.Replace("/etc/dynamo-tls", folder.Replace('\\', '/')));
+            var started = NodeConfig.Load(reloadable, arguments);
             Assert.Equal(("ca.crt", ""), (Path.GetFileName(started.Akka.TlsCaFile), started.Exposure()));
             Assert.Equal((8000, "admin"), (started.DynamoDbPort, Assert.Single(started.DynamoDbAccessKeys).Id));
             Assert.Equal(2, Regex.Count(Yaml, "(port|containerPort): 8000"));

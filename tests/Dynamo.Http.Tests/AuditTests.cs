@@ -44,10 +44,12 @@ public sealed class AuditTests : IAsyncLifetime
             ("ops", "POST", "/admin/cluster/join", """{"node":"n4","x":"secret"}""", "target=n4 outcome=400"),
             ("ops", "POST", "/admin/cluster/leave", "secret", "leave\" target=\"\" outcome=400"),
             ("ops", "DELETE", "/buckets/a%0A%22%20b=c/props", "", """target="a\\n\" b=c" outcome=ok"""),
+            ("ops", "PUT", "/buckets/b/props", """{"props":{"allowMult":false}}""", "props.allow_mult=false"),
+            ("ops", "PUT", "/admin/settings", """{"plus_in_keys":"blank"}""", "plus_in_keys=blank"),
             ("ops", "GET", "/admin/top?minutes=x", "", "top\" target=\"\" outcome=400"),
             ("ops", "POST", "/admin/dynamodb", """{"TableName":"old"}""", "action=DeleteTable target=old outcome=Res"),
             ("bi", "POST", "/admin/repair", "", "admin_action node=node1 api=http action=\"POST /admin/repair\""),
-            ("bi", "PUT", "/buckets/b/keys/secret", "secret", "/buckets/b\" target=\"\" outcome=403 caller=token:bi"),
+            ("bi", "PUT", "/buckets/b/keys/secret", "secret", "{key}\" target=\"\" outcome=403 caller=token:bi"),
             ("wrong", "GET", "/riak/b/secret", "", "outcome=401 caller=anonymous"),
         ];
         foreach (var (token, method, path, body, expected) in cases)

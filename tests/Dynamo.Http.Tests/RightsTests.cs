@@ -21,7 +21,7 @@ public sealed class RightsTests
         ("/riak/b/k", "", "GET HEAD", "POST PUT DELETE", ""),
         ("/admin/cluster", "", "GET HEAD", "", ""), ("/admin/ring", "", "GET HEAD", "", ""), ("/admin/node", "", "GET HEAD", "", ""),
         ("/admin/repair", "", "GET HEAD", "", "POST"), ("/admin/backup", "", "GET HEAD", "", "POST"), ("/admin/settings", "", "GET HEAD", "", "PUT"),
-        ("/admin/backup/snapshot", "", "", "", "POST"),
+        ("/admin/backup/snapshot", "", "", "", "POST"), ("/admin/reload", "", "", "", "POST"),
         ("/admin/backup/image", "", "", "", "POST"), ("/admin/versions/read", "", "POST", "", ""), ("/admin/versions/merge", "", "", "", "POST"),
         ("/admin/versions/replace", "", "", "", "POST"), ("/admin/versions/limit", "", "GET HEAD", "", "POST"),
         ("/admin/types", "", "GET HEAD", "", ""), ("/admin/types/create", "", "", "", "POST"), ("/admin/cluster/join", "", "", "", "POST"),
@@ -51,7 +51,8 @@ public sealed class RightsTests
         Assert.True(uncovered.Count > 35, $"only {uncovered.Count} were found");
         foreach (var (path, open, read, write, administer) in Paths)
         {
-            var route = routes.Find(RequestTarget.Parse(path).Segments)!;
+            var segments = RequestTarget.Parse(path).Segments;
+            var route = routes.Match(segments)?.Route ?? UnsupportedRoutes.Find(segments)!;
             uncovered.RemoveAll(f => ReferenceEquals(f.GetValue(f.IsStatic ? null : routes), route));
             var needed = new[] { open, read, write, administer }.SelectMany(static (methods, right) =>
                 methods.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(method => (method, (Right)right))).Order();

@@ -100,6 +100,9 @@ s3:
 # HOCON that is appended to node.conf. A change restarts the pods one at a time.
 config: ""
 
+# HOCON for tokens, transfer rates and the log level. Pods reload it, and accessKeys, without a restart.
+reloadableConfig: ""
+
 # These apply to the nodes and to the jobs.
 serviceAccountName: ""
 nodeSelector: {}

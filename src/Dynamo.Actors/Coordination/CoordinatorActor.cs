@@ -71,7 +71,7 @@ internal sealed class CoordinatorActor : MachineActor
         Wiring.Telemetry.RequestsInFlight = _coordinator.InFlight;
         Wiring.Requests.Limit = _coordinator.DoorLimit;
         Wiring.State.BackgroundShare = _coordinator.Background.Share;
-        Wiring.State.TransferRate = _coordinator.Background.TransferRate;
+        Wiring.State.TransferRate = _coordinator.Background.ReducedTransferRate;
         if (_coordinator.IsDrained) Wiring.State.Drained.TrySetResult();
     }
 

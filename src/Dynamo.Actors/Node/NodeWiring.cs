@@ -32,7 +32,7 @@ internal sealed class NodeWiring : IMailboxes
         {
             View = () => State.View,
             BackgroundShare = () => State.BackgroundShare,
-            TransferRate = () => Math.Min(State.TransferRate, Settings.MaxTransferRate),
+            TransferRate = () => Math.Min(State.TransferRate, Settings.Latest().MaxTransferRate),
             IdleCores = new IdleCores().Read,
             MonotonicTime = static () => TimeProvider.System.GetElapsedTime(0),
         };

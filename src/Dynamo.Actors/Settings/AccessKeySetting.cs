@@ -43,12 +43,11 @@ public sealed record AccessKeySetting(string Id, string May, string Secret, stri
         SettingsReader reader, bool requiresToken, List<string> errors)
     {
         var port = (int?)reader.NumberOrOff("dynamo.dynamodb.port", 0, 65535);
-        var entries = reader.Entries(Key);
-        if (port is not null && requiresToken && entries.Count == 0)
+        if (port is not null && requiresToken && reader.Entries(Key).Count == 0)
             errors.Add(
                 $"dynamo.dynamodb.port is set and the node requires a token, but {Key} is empty, so any client could "
                 + "use the DynamoDB API. Add an access key, or turn the port off.");
-        return (port, [.. entries.SelectMany(entry => Read(entry, reader, errors))]);
+        return (port, reader.ReadEntries(Key, entry => Read(entry, reader, errors)));
     }
 
     private static IEnumerable<AccessKeySetting> Read(HoconValue entry, SettingsReader reader, List<string> errors)

@@ -208,7 +208,10 @@ internal sealed partial class HoconParser(HoconSource source, Action<HoconParser
     private string Excerpt(int start)
     {
         var shown = _text[start..Math.Min(_at, start + 40)].Trim();
-        return shown.Split('\n')[0].TrimEnd();
+        shown = shown.Split('\n')[0].TrimEnd();
+
+        // In "secret abc", which lacks its "=", the value has been read as part of the name.
+        return shown.AsSpan().ContainsAny(' ', '\t') ? HoconSource.WithoutSecret(shown) : shown;
     }
 
     // Whitespace, comments and strings.

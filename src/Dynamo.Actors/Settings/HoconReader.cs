@@ -23,6 +23,9 @@ internal sealed partial class HoconReader(List<string> errors)
     /// <summary>Each object's fields that <see cref="ToConfig"/> removed for an undefined <c>${?name}</c>.</summary>
     public Dictionary<HoconObject, HashSet<string>> UnsetFields { get; } = new(ReferenceEqualityComparer.Instance);
 
+    /// <summary>Whether one of the files was a pipe, which cannot be read again.</summary>
+    public bool HasReadPipe { get; private set; }
+
     /// <summary>Parses HOCON text and merges it into the configuration.</summary>
     public void Add(HoconSource source) => CollectErrors(() => Add(source, _root, 0));
 
@@ -101,12 +104,13 @@ internal sealed partial class HoconReader(List<string> errors)
         try
         {
             using var file = File.OpenRead(path);
+            HasReadPipe |= !file.CanSeek;
             // A character takes at most 4 bytes. The bound also ends the read of an endless file such as /dev/zero.
             var bytes = GC.AllocateUninitializedArray<byte>((_charactersLeft * 4) + 4);
             var length = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
             var text = SavedText.Decode(bytes.AsSpan(0, length));
             _charactersLeft -= text.Length;
-            return _charactersLeft >= 0 ? new HoconSource(path, text) : throw new HoconException(
+            return _charactersLeft >= 0 ? new HoconSource(path, text) { IsFile = true } : throw new HoconException(
                 $"The configuration file {path} is too long: all files together are limited to {MaxLength >> 10} KiB.");
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException)

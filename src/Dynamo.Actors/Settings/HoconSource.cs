@@ -10,10 +10,14 @@ internal sealed partial record HoconSource(string Name, string Text)
     // The number of characters shown on each side of an error in a long line.
     private const int ContextLength = 60;
 
+    /// <summary>Whether the text is from one of the user's files.</summary>
+    public bool IsFile { get; init; }
+
     /// <summary>Formats an error with its file, line and column, followed by the source line and a caret.</summary>
     /// <param name="at">The offset of the error in the text.</param>
     /// <param name="message">The error message.</param>
-    public string FormatError(int at, string message)
+    /// <param name="showsLine">Whether to append the source line.</param>
+    public string FormatError(int at, string message, bool showsLine = true)
     {
         at = Math.Min(at, Text.Length);
         var start = at;
@@ -24,6 +28,7 @@ internal sealed partial record HoconSource(string Name, string Text)
         for (var i = 0; i < start; i++)
             if (EndsLine(i)) line++;
         var where = $"{Name}, line {line}, column {at - start + 1}: {message}";
+        if (!showsLine) return where;
         var shown = (From: Math.Max(start, at - ContextLength), To: Math.Min(end, at + ContextLength));
         var text = Text[shown.From..shown.To].Replace('\t', ' ').TrimEnd();
         // The message may be logged, so omit a line that could contain a secret.

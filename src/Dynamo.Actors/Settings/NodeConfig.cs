@@ -112,6 +112,12 @@ public sealed record NodeConfig
     /// <summary>The complete HOCON configuration, including the <c>akka</c> section.</summary>
     public required Config Hocon { get; init; }
 
+    /// <summary>The value of <c>dynamo.log.akka</c>.</summary>
+    internal string AkkaLogLevel { get; init; } = "error";
+
+    /// <summary>Loads the same file and assignments again; null without a file, or if it was a pipe.</summary>
+    internal Func<NodeConfig>? LoadAgain { get; init; }
+
     /// <summary>The text of reference.conf.</summary>
     public static string Reference => Resource.Text("reference.conf");
 
@@ -122,16 +128,24 @@ public sealed record NodeConfig
     public static NodeConfig Load(string? file, IEnumerable<string> assignments)
     {
         ArgumentNullException.ThrowIfNull(assignments);
+        return Load(file, [.. assignments], pipedTokens: []);
+    }
+
+    private static NodeConfig Load(string? file, string[] assignments, Dictionary<string, string[]> pipedTokens)
+    {
         var errors = new List<string>();
         var hocon = new HoconReader(errors);
         hocon.Add(new HoconSource("reference.conf", Reference));
         if (file is not null) hocon.AddFile(file);
         foreach (var assignment in assignments) hocon.AddAssignment(assignment);
         var config = hocon.ToConfig() ?? throw new ConfigException(errors);
-        var reader = new SettingsReader(config, errors) { UnsetFields = hocon.UnsetFields };
+        var reader = new SettingsReader(config, errors) { UnsetFields = hocon.UnsetFields, PipedTokens = pipedTokens };
         reader.CheckKeys("dynamo", ConfigurationFactory.ParseString(Reference));
         var read = Read(reader, config, errors);
-        return errors.Count == 0 ? read! : throw new ConfigException(errors);
+        reader.LocateErrors();
+        if (errors.Count > 0) throw new ConfigException(errors);
+        return file is null || hocon.HasReadPipe ? read!
+            : read! with { LoadAgain = () => Load(file, assignments, pipedTokens) };
     }
 
     /// <summary>Whether only processes on this machine can connect to Akka.Remote.</summary>
@@ -223,7 +237,7 @@ public sealed record NodeConfig
         var drain = reader.Duration("dynamo.http.drain-timeout", TimeSpan.Zero, TimeSpan.FromHours(1));
         var shutdownDelay = reader.Duration("dynamo.http.shutdown-delay", TimeSpan.Zero, TimeSpan.FromHours(1));
         var warmUp = reader.Duration("dynamo.node.warm-up-timeout", TimeSpan.Zero, TimeSpan.FromHours(1));
-        reader.Choice("dynamo.log.akka", "error", "warning", "info", "debug");
+        var logLevel = reader.Choice("dynamo.log.akka", "error", "warning", "info", "debug");
         reader.Choice("dynamo.log.format", "text", "json");
         var traceKeys = reader.Switch("dynamo.trace.keys");
         var rehearses = reader.Switch("dynamo.node.rehearsal");
@@ -273,6 +287,7 @@ public sealed record NodeConfig
             HttpShutdownDelay = shutdownDelay,
             WarmUpTimeout = warmUp,
             Rehearses = rehearses,
+            AkkaLogLevel = logLevel,
             Hocon = config,
         };
     }

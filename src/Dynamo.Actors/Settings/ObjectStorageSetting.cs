@@ -21,7 +21,8 @@ internal static class ObjectStorageSetting
         foreach (var (id, prefix) in keys.SelectMany(static key => key.S3Prefixes.Select(prefix => (key.Id, prefix))))
         {
             if (!hasEndpoint)
-                errors.Add($"The access key \"{id}\" may use {prefix}, but {Endpoint} is not set.");
+                errors.Add($"The access key \"{id}\" may use {prefix}, but {Endpoint} is not set. Set it, or change "
+                    + "dynamo.dynamodb.access-keys.");
             else if (offsite is not null && s3?.Overlap(prefix, offsite.Location) == true)
                 errors.Add($"The access key \"{id}\" may use {prefix}, which overlaps {Location}. Separate them.");
         }

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 
@@ -6,10 +7,14 @@ namespace Dynamo.Actors;
 /// <summary>Reads typed settings and collects all validation errors.</summary>
 /// <param name="config">The user's settings, merged with reference.conf.</param>
 /// <param name="errors">Receives one message per error.</param>
-internal sealed class SettingsReader(Config config, List<string> errors)
+internal sealed partial class SettingsReader(Config config, List<string> errors)
 {
     private static readonly string[] On = ["on", "true", "yes", "1"], OffWords = ["off", "false", "no"], Off = [.. OffWords, "0"];
     private readonly List<string> _invalidSections = [];
+    private readonly HashSet<string> _locatedErrors = [];
+
+    /// <summary>The tokens of the files that are pipes, by path. A reload must not open those again.</summary>
+    public Dictionary<string, string[]> PipedTokens { get; init; } = [];
 
     /// <summary>Warnings about the token files that were read.</summary>
     public List<TokenFileWarning> TokenFileWarnings { get; } = [];
@@ -153,6 +158,41 @@ internal sealed class SettingsReader(Config config, List<string> errors)
     public void CheckKeys(string root, Config reference) =>
         CheckKeys(root, config.GetValue(root), reference.GetValue(root));
 
+    /// <summary>Reads each entry of a list, and adds the entry's line to the errors that this reports.</summary>
+    public List<T> ReadEntries<T>(string key, Func<HoconValue, IEnumerable<T>> read)
+    {
+        List<T> all = [];
+        foreach (var entry in Entries(key))
+        {
+            var before = errors.Count;
+            all.AddRange(read(entry));
+            for (var i = before; i < errors.Count; i++) Locate(i, entry);
+        }
+
+        return all;
+    }
+
+    /// <summary>Gives each error without a line that of the first setting that it names and a file sets.</summary>
+    public void LocateErrors()
+    {
+        for (var i = 0; i < errors.Count; i++)
+            foreach (Match key in SettingName().Matches(errors[i])) Locate(i, Find(key.Value));
+    }
+
+    [GeneratedRegex(@"dynamo(\.[a-z0-9-]+)+")]
+    private static partial Regex SettingName();
+
+    private HoconValue? Find(string key) => key.Split('.').Aggregate(
+        (HoconValue?)config.Root, static (value, name) => value?.GetObject()?.Items.GetValueOrDefault(name));
+
+    // The line itself is not shown, because a misspelled field can hold a secret.
+    private void Locate(int error, HoconValue? value)
+    {
+        if (error < HoconReader.MaxErrors && !_locatedErrors.Contains(errors[error])
+            && value is Setting { Source: { IsFile: true } source } setting)
+            _locatedErrors.Add(errors[error] = source.FormatError(setting.At, errors[error], showsLine: false));
+    }
+
     private string RawText(string key)
     {
         var value = config.GetValue(key);
@@ -188,6 +228,7 @@ internal sealed class SettingsReader(Config config, List<string> errors)
     {
         if (errors.Count >= HoconReader.MaxErrors) return;
         if (value is Setting { Source: { } source } setting) message = source.FormatError(setting.At, message);
+        _locatedErrors.Add(message);
         if (!errors.Contains(message)) errors.Add(message);
     }
 

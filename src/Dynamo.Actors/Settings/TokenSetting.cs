@@ -27,7 +27,7 @@ public sealed record TokenSetting(string Name, string May, string Token, string 
     {
         var token = reader.Secret("dynamo.http.token").Trim();
         var file = reader.File(FileKey);
-        List<TokenSetting> others = [.. reader.Entries(Key).SelectMany(entry => Read(entry, Syntax, reader, errors))];
+        var others = reader.ReadEntries(Key, entry => Read(entry, Syntax, reader, errors));
         if (file.Length == 0) return (token.Length == 0 ? null : token, "", others);
         if (token.Length > 0) errors.Add($"dynamo.http.token and {FileKey} are both set; remove one.");
         var tokens = ReadFile(FileKey, file, reader, errors, out var isWatched);
@@ -77,6 +77,7 @@ public sealed record TokenSetting(string Name, string May, string Token, string 
         string setting, string file, SettingsReader reader, List<string> errors, out bool isWatched)
     {
         isWatched = false;
+        if (reader.PipedTokens.TryGetValue(file, out var piped)) return piped;
         try
         {
             using var stream = System.IO.File.OpenRead(file);
@@ -92,6 +93,7 @@ public sealed record TokenSetting(string Name, string May, string Token, string 
             else if (parsed is not null)
             {
                 isWatched = !isPipe;
+                if (isPipe) reader.PipedTokens[file] = parsed.Tokens;
                 reader.TokenFileWarnings.AddRange(
                     parsed.Warnings(file).Select(message => new TokenFileWarning(file, message, isPipe)));
                 return parsed.Tokens;

@@ -36,14 +36,10 @@ public sealed class BackgroundPace
     private Instant _windowStart;
     private int _samples, _slowSamples, _verySlowSamples;
     private bool _isStoreBehind;
-    private double _share = 1, _transferRate;
+    private double _share = 1, _reducedRate = double.MaxValue;
 
     /// <summary>Creates a throttle that starts at the full rate.</summary>
-    public BackgroundPace(NodeSettings settings)
-    {
-        _settings = settings;
-        _transferRate = settings.MaxTransferRate;
-    }
+    public BackgroundPace(NodeSettings settings) => _settings = settings;
 
     /// <summary>The fraction of its configured rate that background work may use, <see cref="Floor"/> to 1.</summary>
     public double Share => Math.Min(_share, Limit);
@@ -52,7 +48,11 @@ public sealed class BackgroundPace
     internal double Limit { get; set; } = 1;
 
     /// <summary>The bytes per second at which data may be copied to a node that lacks it.</summary>
-    internal double TransferRate => Math.Min(_transferRate, TransferLimit);
+    internal double TransferRate => Math.Min(ReducedTransferRate, _settings.Latest().MaxTransferRate);
+
+    /// <summary>The bound that load puts on <see cref="TransferRate"/>, or <see cref="double.MaxValue"/>.</summary>
+    /// <remarks>It excludes the configured maximum, so a copy of it stays valid when a reload raises that.</remarks>
+    internal double ReducedTransferRate => Math.Min(_reducedRate, TransferLimit);
 
     /// <summary>An upper bound on <see cref="TransferRate"/>, like <see cref="Limit"/>.</summary>
     internal double TransferLimit { get; set; } = double.MaxValue;
@@ -63,7 +63,7 @@ public sealed class BackgroundPace
     /// <summary>The time at which to call <see cref="OnTime"/> if no request arrives.</summary>
     public Instant Deadline => IsReduced ? _windowStart + (Window * 2) : Instant.Never;
 
-    private bool IsReduced => _share < 1 || _transferRate < _settings.MaxTransferRate;
+    private bool IsReduced => _share < 1 || _reducedRate < double.MaxValue;
 
     /// <summary>Records the queueing delay of a client request.</summary>
     /// <param name="lag">The delay; see <see cref="AdmissionControl.OnLag"/>.</param>
@@ -91,11 +91,15 @@ public sealed class BackgroundPace
         _share = IsCongested(_slowSamples)
             ? Math.Clamp(_share / 2, Floor, ceiling) : Math.Min(ceiling, _share + IncreaseStep);
 
+        var limits = _settings.Latest();
+        var rate = Math.Min(_reducedRate, limits.MaxTransferRate);
+
         // A high rate may be far above what the hardware achieves, so that halving it would have no effect.
-        var rate = IsCongested(_verySlowSamples)
-            ? Math.Min(_transferRate / 2, Math.Sqrt(_transferRate * _settings.MinTransferRate))
-            : _transferRate * (isBusy ? TransferGrowth : 2);
-        _transferRate = Math.Min(Math.Max(rate, _settings.MinTransferRate), _settings.MaxTransferRate);
+        rate = IsCongested(_verySlowSamples)
+            ? Math.Min(rate / 2, Math.Sqrt(rate * limits.MinTransferRate))
+            : rate * (isBusy ? TransferGrowth : 2);
+        rate = Math.Max(rate, limits.MinTransferRate);
+        _reducedRate = rate < limits.MaxTransferRate ? rate : double.MaxValue;
         _windowStart = now;
         _samples = _slowSamples = _verySlowSamples = 0;
         _isStoreBehind = false;

@@ -44,11 +44,17 @@ public sealed record NodeSettings
     /// <summary>The queueing delay above which background work slows down, 1 ms..1 min; 20 ms by default.</summary>
     public TimeSpan BackgroundTarget { get; init; } = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>The bytes per second that transfers get under any load; 4 MiB by default.</summary>
+    /// <summary>The bytes per second that transfers get under any load; 1 MiB by default.</summary>
     internal long MinTransferRate { get; init; } = 1 << 20;
 
     /// <summary>The maximum bytes per second of transfers, which overrides the minimum; 256 MiB by default.</summary>
     internal long MaxTransferRate { get; init; } = 256 << 20;
+
+    /// <summary>The source of the settings as last reloaded; null if the node never reloads them.</summary>
+    internal Func<NodeSettings>? Reloaded { get; init; }
+
+    /// <summary>Returns the settings from which to read one that a reload can change.</summary>
+    internal NodeSettings Latest() => Reloaded?.Invoke() ?? this;
 
     /// <summary>The largest value, 0..16 MiB; 1 MiB by default.</summary>
     public int MaxValueBytes { get; init; } = 1 << 20;

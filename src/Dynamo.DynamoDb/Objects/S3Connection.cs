@@ -89,7 +89,8 @@ internal sealed class S3Connection : IDisposable
 
     private (ObjectFault, string) Explain(Exception error, string bucket)
     {
-        var key = _settings.UsesCredentialChain ? "the credential chain's key" : $"the access key {_settings.KeyId}";
+        var key = _settings.UsesCredentialChain ? "the credential chain's key"
+            : $"the access key {_settings.Latest().KeyId}";
         return error switch
         {
             AmazonS3Exception { ErrorCode: "NoSuchBucket" } =>
@@ -118,7 +119,11 @@ internal sealed class S3Connection : IDisposable
 
     private sealed class CurrentKey(S3Settings settings) : AWSCredentials
     {
-        public override ImmutableCredentials GetCredentials() => new(settings.KeyId, settings.Secret(), null);
+        public override ImmutableCredentials GetCredentials()
+        {
+            var latest = settings.Latest();
+            return new(latest.KeyId, latest.Secret(), null);
+        }
     }
 
     private sealed class SharedClient(HttpClient http) : HttpClientFactory

@@ -60,8 +60,11 @@ internal static class ApiOperations
     ];
 
     private static readonly Lazy<FrozenDictionary<string, ApiOperation>> ByTarget = new(static () =>
-        All.Concat(PeerOperations.All).Concat(ReplicaAdministration.All).Concat(OffsiteOperations.All)
-            .ToFrozenDictionary(static operation => operation.Target, StringComparer.Ordinal));
+        Served.ToFrozenDictionary(static operation => operation.Target, StringComparer.Ordinal));
+
+    /// <summary>DynamoDB's operations, and those of replication and off-site backups.</summary>
+    public static IEnumerable<ApiOperation> Served =>
+        All.Concat(PeerOperations.All).Concat(ReplicaAdministration.All).Concat(OffsiteOperations.All);
 
     /// <summary>Returns whether only the nodes of other regions call an operation.</summary>
     public static bool IsBetweenRegions(this ApiOperation operation) =>

@@ -1,3 +1,4 @@
+using System.Text;
 using Dynamo.Telemetry;
 
 namespace Dynamo.DynamoDb;
@@ -11,22 +12,49 @@ internal static class CallAudit
         "BackupName", "RegionName", "TableArn", "S3Bucket", "S3Prefix", "S3KeyPrefix",
     ];
 
+    // Tags' values and the filters of exports are left out, because they can hold user data.
+    private static readonly string[] Changes =
+    [
+        .. Below("GlobalSecondaryIndexUpdates", "Create.IndexName", "Update.IndexName", "Delete.IndexName"),
+        .. Below("VectorIndexUpdates", "Create.IndexName", "Delete.IndexName"),
+        .. Below("ReplicaUpdates", "Create.RegionName", "Update.RegionName", "Delete.RegionName"),
+        .. Below("ReplicaUpdates.Update", "TableClassOverride", "KMSMasterKeyId"),
+        "DeletionProtectionEnabled", "DisassociationProtectionEnabled", "TableClass", "BillingMode",
+        .. Below("StreamSpecification", "StreamEnabled", "StreamViewType"),
+        .. Below("SSESpecification", "Enabled", "KMSMasterKeyId"),
+        .. Below("ProvisionedThroughput", "ReadCapacityUnits", "WriteCapacityUnits"),
+        .. Below("OnDemandThroughput", "MaxReadRequestUnits", "MaxWriteRequestUnits"),
+        .. Below("WarmThroughput", "ReadUnitsPerSecond", "WriteUnitsPerSecond"),
+        .. Below("PointInTimeRecoverySpecification", "PointInTimeRecoveryEnabled", "RecoveryPeriodInDays"),
+        .. Below("TimeToLiveSpecification", "Enabled", "AttributeName"),
+        "ContributorInsightsAction", "ContributorInsightsMode", "Tags.Key", "TagKeys", "MultiRegionConsistency",
+        "RestoreDateTime", "UseLatestRestorableTime", "AcceptPartial",
+    ];
+
     public static void Record(
-        AuditLog log, CallOrigin origin, ApiOperation? operation, byte[] body, string? table, ApiException? error)
+        AuditLog log, CallOrigin origin, ApiOperation? operation, byte[] body, RequestReader? request,
+        ApiException? error)
     {
         if (origin.IsAccepted && operation is { Permission: Right.Administer }
-            && Describe(operation, body) is var (action, target))
-            log.Action(EntryOf(action, target));
+            && Describe(operation, body) is var (action, target, change))
+            log.Action(EntryOf(action, target, error?.Code ?? "ok") with { Change = change });
+        else if (request?.Authorization?.DeniedTables is { } tables)
+            Deny(string.Join(',', tables.Distinct()), "AccessDeniedException");
         else if (error?.Code is "AccessDeniedException" or "UnrecognizedClientException" or "InvalidSignatureException"
             or "IncompleteSignatureException" or "MissingAuthenticationTokenException")
-            log.Denied(EntryOf(operation?.Name ?? "unknown", ShownText.Of(table ?? "")));
+            Deny(request?.OnlyTable ?? "", error.Code);
 
-        AuditEntry EntryOf(string name, string on) =>
-            new("dynamodb", origin.Caller, origin.Address, origin.RequestId, name, on, error?.Code ?? "ok");
+        void Deny(string on, string code) => log.Denied(EntryOf(operation?.Name ?? "unknown", ShownText.Of(on), code));
+
+        AuditEntry EntryOf(string name, string on, string outcome) =>
+            new("dynamodb", origin.Caller, origin.Address, origin.RequestId, name, on, outcome);
     }
 
+    private static IEnumerable<string> Below(string parent, params string[] members) =>
+        members.Select(member => $"{parent}.{member}");
+
     // Returns null for the routine calls between regions. A denied call has not been parsed yet.
-    private static (string Action, string Target)? Describe(ApiOperation operation, byte[] body)
+    private static (string Action, string Target, string Change)? Describe(ApiOperation operation, byte[] body)
     {
         if (operation.IsBetweenRegions() && operation.Name is not ("Join" or "Forward")) return null;
         try
@@ -35,17 +63,21 @@ internal static class CallAudit
             var target = HttpAudit.TargetIn(json.RootElement, Members);
             if (operation.Name == "ImportTable")
                 target = $"{TargetIn("TableCreationParameters")},{TargetIn("S3BucketSource")}";
-            if (operation.Name != "Forward") return (operation.Name, target);
-            var name = new RequestReader(json.RootElement).Structure("Request")?.String("operation");
+            if (operation.Name != "Forward")
+                return (operation.Name, target, HttpAudit.ChangesIn(json.RootElement, Changes));
+            var request = new RequestReader(json.RootElement).Structure("Request");
+            var name = request?.String("operation");
             var forwarded = ApiOperations.All.FirstOrDefault(known => known.Name == name) ?? operation;
-            return forwarded.Permission == Right.Administer ? (forwarded.Name, target) : null;
+            if (forwarded.Permission != Right.Administer) return null;
+            using var inner = RequestJson.Parse(Encoding.UTF8.GetBytes(request?.String("json") ?? "{}"));
+            return (forwarded.Name, target, HttpAudit.ChangesIn(inner.RootElement, Changes));
 
             string TargetIn(string member) =>
                 HttpAudit.TargetIn(JsonInput.Member(json.RootElement, member) ?? default, Members);
         }
         catch (ApiException)
         {
-            return (operation.Name, "");
+            return (operation.Name, "", "");
         }
     }
 }

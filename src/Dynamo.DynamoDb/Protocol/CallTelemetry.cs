@@ -29,7 +29,7 @@ internal readonly struct CallTelemetry
         CallOrigin origin, ApiOperation? operation, byte[] body, RequestReader? request, ApiException? error)
     {
         if (_service.Node.Telemetry() is not { } node) return;
-        CallAudit.Record(node.Audit, origin, operation, body, request?.OnlyTable, error);
+        CallAudit.Record(node.Audit, origin, operation, body, request, error);
 
         // Regions wait for each other's changes, so their calls would always be the slowest.
         if (operation is null || operation.IsBetweenRegions()) return;

@@ -126,6 +126,10 @@ internal sealed class DynamoDbServer : ITableApi, IAsyncDisposable
         }
     }
 
+    /// <inheritdoc cref="Secrets.Prepare"/>
+    public Action PrepareKeys(IEnumerable<AccessKey> keys) =>
+        _secrets.Prepare([.. keys.Select(static key => key.ToToken())]);
+
     /// <summary>Stops the sweep, rejects new requests and waits for in-flight ones. Call it before disposing.</summary>
     /// <param name="limit">Stops waiting when cancelled.</param>
     public Task Drain(CancellationToken limit) => Task.WhenAll(_dispatcher.Drain(limit), _stopping.CancelAsync());

@@ -39,6 +39,9 @@ internal sealed class Authorization
         DemandOnAnyTable(operation.Permission);
     }
 
+    /// <summary>The tables that <see cref="Demand"/> has denied, or null. A batch succeeds in spite of them.</summary>
+    public List<string>? DeniedTables { get; private set; }
+
     /// <summary>Returns whether the call has its operation's permission on a table.</summary>
     public bool Allows(string table) => PermissionOn(table) >= _operation.Permission;
 
@@ -47,7 +50,9 @@ internal sealed class Authorization
     {
         var required = permission ?? _operation.Permission;
         var held = PermissionOn(table);
-        if (held < required) throw Denied($" on the table {table}. {Shortfall(held, required)}");
+        if (held >= required) return;
+        (DeniedTables ??= []).Add(table);
+        throw Denied($" on the table {table}. {Shortfall(held, required)}");
     }
 
     /// <summary>Throws unless the call has a permission on at least one table.</summary>

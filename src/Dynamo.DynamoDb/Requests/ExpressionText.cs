@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Dynamo.Telemetry;
@@ -21,7 +20,7 @@ internal static partial class ExpressionText
     /// <summary>Returns the description, which is empty without expressions. It accepts any JSON.</summary>
     public static string Of(JsonElement request)
     {
-        if (Text(Member(request, "Statement")) is { } statement) return WithoutLiterals(statement);
+        if (Text(Member(request, "Statement")) is { } statement) return StatementText.WithoutValues(statement);
         var names = Member(request, "ExpressionAttributeNames");
         List<string> parts = [];
         foreach (var (prefix, member, legacy) in Kinds)
@@ -40,29 +39,6 @@ internal static partial class ExpressionText
             if (member is not null && Member(request, member) is { ValueKind: JsonValueKind.Object } map)
                 parts.Add($"{member}({string.Join(", ", map.EnumerateObject().Select(static entry => entry.Name))})");
         }
-    }
-
-    private static string WithoutLiterals(string statement)
-    {
-        var text = new StringBuilder();
-        try
-        {
-            var lexer = new StatementLexer(statement);
-            for (; lexer.Kind != StatementToken.End && text.Length <= ShownText.MaxLength; lexer.Take())
-            {
-                var isLiteral = lexer.Kind is StatementToken.Text or StatementToken.Number
-                    || lexer.IsAt("true") || lexer.IsAt("false");
-                if (text.Length > 0 && text[^1] is not ('.' or '(') && lexer.Current is not ("." or "," or ")"))
-                    text.Append(' ');
-                text.Append(isLiteral ? "?" : lexer.Current);
-            }
-        }
-        catch (ApiException)
-        {
-            return "";
-        }
-
-        return ShownText.Of(text.ToString());
     }
 
     private static JsonElement Member(JsonElement json, string name) =>

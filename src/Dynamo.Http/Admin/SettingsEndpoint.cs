@@ -14,6 +14,7 @@ internal static class SettingsEndpoint
     private static async Task Put(HttpRequestContext ctx)
     {
         var body = await BodyReader.Read(ctx.Request, 4096, ctx.Aborted).ConfigureAwait(false);
+        ctx.Body = body;
         if (body is null || Read(body) is not { } plus)
         {
             await HttpResponses.Text(ctx, 400, Usage).ConfigureAwait(false);

@@ -25,13 +25,11 @@ internal static class HttpTraces
     }
 
     /// <summary>Names the current activity after the matched route.</summary>
-    public static void SetRoute(Route route, string[] segments)
+    public static void SetRoute(RouteTemplate template)
     {
         if (Activity.Current is not { Kind: ActivityKind.Server } activity || activity.Source != Source) return;
-        var pattern = "/" + string.Join('/', segments.Select((segment, at) =>
-            at > 0 && at == route.BucketSegment ? "{bucket}" : at > 0 && at == route.KeySegment ? "{key}" : segment));
-        activity.DisplayName = $"{activity.OperationName} {pattern}";
-        activity.SetTag("http.route", pattern);
+        activity.DisplayName = $"{activity.OperationName} {template.Text}";
+        activity.SetTag("http.route", template.Text);
     }
 
     /// <summary>Records the response status and stops the activity.</summary>

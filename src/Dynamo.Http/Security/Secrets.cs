@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography;
@@ -16,10 +15,12 @@ internal sealed class Secrets : IDisposable
     private readonly INodePort _node;
     private readonly ILogger _log;
     private readonly string _server;
-    private readonly ImmutableArray<AccessToken> _inlineTokens;
-    private readonly List<(AccessToken Token, ReloadableFile<TokenFile> File)> _files = [];
+    private readonly TimeProvider _time;
     private readonly ReloadableFile<ServerCertificate>? _certificate;
-    private readonly ITimer? _timer;
+    private List<AccessToken> _inlineTokens = [];
+    private List<(AccessToken Token, ReloadableFile<TokenFile> File)> _files = [];
+    private ITimer? _timer;
+    private volatile bool _requiresToken;
     private Grant[] _grants = [];
     private AccessToken[] _tokens = [];
 
@@ -29,18 +30,11 @@ internal sealed class Secrets : IDisposable
     public Secrets(INodePort node, HttpOptions options, string server)
     {
         (_node, _log, _server) = (node, options.Log, server);
-        RequiresToken = options.RequiresToken;
-        _inlineTokens = [.. options.Tokens.Where(static t => t.File.Length == 0)];
-        if (options.BearerToken is { } admin)
-            _inlineTokens = _inlineTokens.Insert(0, new AccessToken("", Right.Administer) { Token = admin });
-        foreach (var token in options.Tokens.Where(static t => t.File.Length > 0))
-        {
-            var file = Open<TokenFile>(token.File, TokenFile.Parse, $"Cannot listen on port {options.Port}: the token file");
-            _files.Add((token, file));
-            LogWarnings(file);
-        }
-
-        RebuildGrants();
+        _time = options.Time;
+        var tokens = options.BearerToken is { } admin
+            ? [new AccessToken("", Right.Administer) { Token = admin }, .. options.Tokens]
+            : options.Tokens;
+        var useTokens = Prepare(tokens, $"Cannot listen on port {options.Port}: the token file");
         if (options.Certificate is { } path)
         {
             _certificate = Open(
@@ -49,12 +43,11 @@ internal sealed class Secrets : IDisposable
             node.ReportCertificate(_certificate.Current.Expiry);
         }
 
-        if (_files.Count > 0 || _certificate is not null)
-            _timer = options.Time.CreateTimer(_ => CheckFiles(), null, PollInterval, PollInterval);
+        useTokens();
     }
 
-    /// <summary>Whether clients must present a token.</summary>
-    public bool RequiresToken { get; }
+    /// <summary>Whether clients must present a token. Once true, it stays true.</summary>
+    public bool RequiresToken => _requiresToken;
 
     /// <summary>The current tokens, with one entry for each token of a file. A reload replaces the list.</summary>
     public IReadOnlyList<AccessToken> Tokens => Volatile.Read(ref _tokens);
@@ -81,6 +74,27 @@ internal sealed class Secrets : IDisposable
     /// <summary>Returns the highest grant whose token hash satisfies a test, or null. Every token is tested.</summary>
     public Grant? Find(Func<byte[], bool> matches) =>
         Volatile.Read(ref _grants).Where(grant => matches(grant.Hash)).MaxBy(static grant => grant.Permission);
+
+    /// <summary>Reads the files of new tokens, and returns the action that replaces all current tokens.</summary>
+    /// <exception cref="HttpStartException">A file is unreadable or invalid.</exception>
+    public Action Prepare(IReadOnlyList<AccessToken> tokens, string errorPrefix = "The file")
+    {
+        var files = tokens.Where(static token => token.File.Length > 0)
+            .Select(token => (token, Open<TokenFile>(token.File, TokenFile.Parse, errorPrefix))).ToList();
+        return () =>
+        {
+            lock (_pollLock)
+            {
+                _inlineTokens = [.. tokens.Where(static token => token.File.Length == 0)];
+                _files = files;
+                RebuildGrants();
+                if (tokens.Count > 0) _requiresToken = true;
+                foreach (var (_, file) in files) LogWarnings(file);
+                if (files.Count > 0 || _certificate is not null)
+                    _timer ??= _time.CreateTimer(_ => CheckFiles(), null, PollInterval, PollInterval);
+            }
+        };
+    }
 
     public void Dispose() => _timer?.Dispose();
 

@@ -28,12 +28,15 @@ internal sealed class Dispatcher : IAsyncDisposable
 
     public async Task Handle(HttpContext http)
     {
+        RequestTarget? target = null;
         try
         {
             http.Response.Headers.CacheControl = HttpResponses.NoCache;
             var slot = http.Features.Get<ConnectionLimiter.ConnectionSlot>();
             var raw = http.Features.Get<RequestLineInterceptor>()?.Target ?? http.Features.Get<IHttpRequestFeature>()!.RawTarget;
-            var target = RequestTarget.Parse(raw);
+            target = RequestTarget.Parse(raw);
+            target.Template = _routes.Match(target.Segments);
+            if (target.Template is { } template) HttpTraces.SetRoute(template);
             // Without authentication, any request exempts the connection from eviction.
             if (!_secrets.RequiresToken) slot?.MarkActive();
             if (_shutdownMessage is not null || _node.IsStopping()) http.Response.Headers.Connection = "close";
@@ -73,7 +76,7 @@ internal sealed class Dispatcher : IAsyncDisposable
         }
         catch (Exception ex)
         {
-            _options.Log.LogError(ex, "{Method} {Path} failed.", http.Request.Method, http.Request.Path);
+            _options.Log.LogError(ex, "{Method} {Path} failed.", http.Request.Method, target?.RedactedPath);
             await WriteError(http, 500, "Internal error; see the node's log for details.").ConfigureAwait(false);
         }
     }
@@ -114,7 +117,7 @@ internal sealed class Dispatcher : IAsyncDisposable
 
     private Task Run(HttpContext http, RequestTarget target, Grant grant)
     {
-        if (_routes.Find(target.Segments) is not { } route)
+        if ((target.Template?.Route ?? UnsupportedRoutes.Find(target.Segments)) is not { } route)
             return HttpResponses.Text(http, 404, "There is nothing at this path.");
         if (route.Methods.RequiredRight(http.Request.Method) is not { } needed)
         {
@@ -137,7 +140,6 @@ internal sealed class Dispatcher : IAsyncDisposable
             return HttpResponses.Error(http, 403, rejection);
         }
 
-        HttpTraces.SetRoute(route, ctx.Target.Segments);
         // Shed load before reading the body.
         if (route.AccessesKeys && _node.Refusal() is { } overloaded) return HttpResponses.Overloaded(http, overloaded.Message);
         return route.IsEndless ? RunEndless(ctx, route, needed) : RunRoute(ctx, route);

@@ -27,6 +27,13 @@ internal sealed class RequestTarget
     /// <summary>The bucket type from that prefix, still percent-encoded, or null.</summary>
     public string? Type { get; }
 
+    /// <summary>The template that the dispatcher has matched, or null.</summary>
+    public RouteTemplate? Template { get; set; }
+
+    /// <summary>The path for logs, without keys and terms. Any segment of an unknown path could be one.</summary>
+    public string RedactedPath =>
+        Template is null ? "/{unknown}" : $"{(Type is null ? "" : $"/types/{Type}")}/{Template.Redact(Segments)}";
+
     /// <summary>Reads origin-form (<c>/path?query</c>) and absolute-form (<c>http://host/path?query</c>) targets.</summary>
     public static RequestTarget Parse(string raw)
     {

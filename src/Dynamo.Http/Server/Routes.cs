@@ -92,6 +92,7 @@ internal sealed class Routes(MinuteWindow window)
     private readonly Route _versionLimit = new(ReadOrAdminister, 0, 0, VersionLimitEndpoint.Run);
     private readonly Route _upgrade = new(ReadOrAdminister, 0, 0, UpgradeEndpoint.Run);
     private readonly Route _settings = new(ReadOrSet, 0, 0, SettingsEndpoint.Run);
+    private readonly Route _reload = new(Administer, 0, 0, ReloadEndpoint.Run);
     private readonly Route _types = new(Read, 0, 0, TypeEndpoints.List);
     private readonly Route _tables = new(Read, 0, 0, TablesEndpoint.Get);
     private readonly Route _tableCall = new(new((Right.Read, "POST")), 0, 0, TablesEndpoint.Call);
@@ -113,71 +114,89 @@ internal sealed class Routes(MinuteWindow window)
     private readonly Route _overview = new(Read, 0, 0, OverviewEndpoint.Get);
     private readonly Route _top = new(new((Right.Administer, "GET")), 0, 0, TopEndpoint.Get) { IsRepeated = true };
 
-    /// <summary>Returns the route for a path, or null if there is none.</summary>
-    public Route? Find(string[] segments) => segments switch
+    /// <summary>All paths. The first match counts, so an empty segment must precede a parameter in its place.</summary>
+    public RouteTemplate[] Templates => field ??=
+    [
+        new("/buckets/{bucket}/keys/", _keysWithSlash),
+        new("/buckets/{bucket}/keys/{key}", _object),
+        new("/buckets/{bucket}/keys", _keys),
+        new("/buckets/{bucket}/keys/{key}/preflist", _riakPreflist),
+        new("/buckets/{bucket}/counters/{key}", _counter),
+        new("/buckets/{bucket}/datatypes", _newDataType),
+        new("/buckets/{bucket}/datatypes/", _newDataType),
+        new("/buckets/{bucket}/datatypes/{key}", _dataType),
+        new("/buckets/{bucket}/index/{index}", _index),
+        new("/buckets/{bucket}/index/{index}/{term}", _index),
+        new("/buckets/{bucket}/index/{index}/{start}/{end}", _index),
+        new("/buckets/{bucket}/range/{key}", _range),
+        new("/buckets/{bucket}/watch", _watch),
+        new("/buckets/{bucket}/props", _props),
+        new("/buckets/{bucket}/props/", _props),
+        new("/buckets", _buckets),
+        new("/buckets/", _buckets),
+        new("/riak", _buckets),
+        new("/riak/", _buckets),
+        new("/riak/{bucket}", _legacyBucket),
+        new("/riak/{bucket}/", _legacyBucketWithSlash),
+        new("/riak/{bucket}/{key}", _legacyObject),
+        new("/transaction", _transaction),
+        new("/snapshot", _snapshot),
+        new("/types/{type}/props", _typeProps),
+        new("/types/{type}/props/", _typeProps),
+        new("/", _root),
+        new("/console/{file}", _console),
+        new("/ping", _ping),
+        new("/ping/", _ping),
+        new("/stats", _stats),
+        new("/stats/", _stats),
+        new("/metrics", _metrics),
+        new("/metrics/", _metrics),
+        new("/admin/cluster", _cluster),
+        .. Below("/admin/cluster", _change, "join", "leave", "remove", "replace", "weight"),
+        new("/admin/cluster/clear", _clear),
+        new("/admin/cluster/plan", _plan),
+        new("/admin/cluster/commit", _commit),
+        new("/admin/link", _link),
+        new("/admin/link/barrier", _linkBarrier),
+        .. Below("/admin/link", _linkChange, "check", "add", "pause", "resume", "remove"),
+        new("/admin/ring", _ring),
+        new("/admin/node", _node),
+        new("/admin/safety", _safety),
+        new("/admin/has-data", _hasData),
+        new("/admin/safe-to-stop", _safeToStop),
+        new("/admin/repair", _repair),
+        new("/admin/backup", _backup),
+        new("/admin/backup/image", _image),
+        new("/admin/backup/snapshot", _clusterSnapshot),
+        new("/admin/reload", _reload),
+        new("/admin/upgrade", _upgrade),
+        new("/admin/settings", _settings),
+        new("/admin/versions/read", _readVersions),
+        new("/admin/versions/merge", _mergeVersions),
+        new("/admin/versions/replace", _replaceVersion),
+        new("/admin/versions/limit", _versionLimit),
+        new("/admin/tables", _tables),
+        new("/admin/dynamodb", _tableCall),
+        new("/admin/types", _types),
+        .. Below("/admin/types", _typeChange, "create", "update", "activate", "accept-loss", "await-merge"),
+        new("/health/live", _live),
+        new("/health/ready", _ready),
+        new("/admin/preflist/{bucket}/{key}", _preflist),
+        new("/admin/local/{bucket}/{key}", _local),
+        new("/admin/inspect/{bucket}/{key}", _inspect),
+        new("/admin/edit/{bucket}/{key}", _edit),
+        new("/admin/buckets", _bucketPage),
+        new("/admin/overview", _overview),
+        new("/admin/top", _top),
+    ];
+
+    /// <summary>Returns the template of a path, or null if the path is unknown or unsupported.</summary>
+    public RouteTemplate? Match(string[] segments)
     {
-        [] => _root,
-        ["console", _] => _console,
-        ["ping"] => _ping,
-        ["stats"] => _stats,
-        ["metrics"] => _metrics,
-        ["buckets" or "riak"] or ["buckets" or "riak", ""] => _buckets,
-        ["buckets", _, "keys"] => _keys,
-        ["buckets", _, "keys", ""] => _keysWithSlash,
-        ["buckets", _, "keys", _] => _object,
-        ["buckets", _, "keys", _, "preflist"] => _riakPreflist,
-        ["buckets", _, "counters", _] => _counter,
-        ["buckets", _, "datatypes"] or ["buckets", _, "datatypes", ""] => _newDataType,
-        ["buckets", _, "datatypes", _] => _dataType,
-        ["buckets", _, "index", _] or ["buckets", _, "index", _, _] or ["buckets", _, "index", _, _, _] => _index,
-        ["buckets", _, "range", _] => _range,
-        ["transaction"] => _transaction,
-        ["snapshot"] => _snapshot,
-        ["buckets", _, "watch"] => _watch,
-        ["buckets", _, "props"] => _props,
-        ["types", _, "props"] => _typeProps,
-        ["riak", _] => _legacyBucket,
-        ["riak", _, ""] => _legacyBucketWithSlash,
-        ["riak", _, _] => _legacyObject,
-        ["admin", "cluster"] => _cluster,
-        ["admin", "cluster", "join" or "leave" or "remove" or "replace" or "weight"] => _change,
-        ["admin", "cluster", "clear"] => _clear,
-        ["admin", "cluster", "plan"] => _plan,
-        ["admin", "cluster", "commit"] => _commit,
-        ["admin", "link"] => _link,
-        ["admin", "link", "barrier"] => _linkBarrier,
-        ["admin", "link", "check" or "add" or "pause" or "resume" or "remove"] => _linkChange,
-        ["admin", "ring"] => _ring,
-        ["admin", "node"] => _node,
-        ["admin", "safety"] => _safety,
-        ["admin", "has-data"] => _hasData,
-        ["admin", "safe-to-stop"] => _safeToStop,
-        ["admin", "repair"] => _repair,
-        ["admin", "backup"] => _backup,
-        ["admin", "backup", "image"] => _image,
-        ["admin", "backup", "snapshot"] => _clusterSnapshot,
-        ["admin", "upgrade"] => _upgrade,
-        ["admin", "settings"] => _settings,
-        ["admin", "versions", "read"] => _readVersions,
-        ["admin", "versions", "merge"] => _mergeVersions,
-        ["admin", "versions", "replace"] => _replaceVersion,
-        ["admin", "versions", "limit"] => _versionLimit,
-        ["admin", "tables"] => _tables,
-        ["admin", "dynamodb"] => _tableCall,
-        ["admin", "types"] => _types,
-        ["admin", "types", "create" or "update" or "activate" or "accept-loss" or "await-merge"] => _typeChange,
-        ["health", "live"] => _live,
-        ["health", "ready"] => _ready,
-        ["admin", "preflist", _, _] => _preflist,
-        ["admin", "local", _, _] => _local,
-        ["admin", "inspect", _, _] => _inspect,
-        ["admin", "edit", _, _] => _edit,
-        ["admin", "buckets"] => _bucketPage,
-        ["admin", "overview"] => _overview,
-        ["admin", "top"] => _top,
-        ["ping" or "stats" or "metrics", ""] or ["buckets", _, "props", ""] or ["types", _, "props", ""] => Find(segments[..^1]),
-        _ => UnsupportedRoutes.Find(segments),
-    };
+        foreach (var template in Templates)
+            if (template.Matches(segments)) return template;
+        return null;
+    }
 
     // As in Riak, GET /buckets/b/keys/ lists keys and POST generates one. PUT and DELETE fail with an empty-key error.
     private readonly Route _keysWithSlash = new(AnyObject, 1, 0, static ctx => ctx.Request.Method switch
@@ -193,6 +212,9 @@ internal sealed class Routes(MinuteWindow window)
         "POST" => WriteEndpoints.Create(ctx),
         _ => KeyIsEmpty(ctx),
     });
+
+    private static IEnumerable<RouteTemplate> Below(string path, Route route, params string[] names) =>
+        names.Select(name => new RouteTemplate($"{path}/{name}", route));
 
     private static Task KeyIsEmpty(HttpRequestContext ctx) => HttpResponses.Text(ctx, 400, "The key is empty; a key has 1 to 4096 bytes.");
 

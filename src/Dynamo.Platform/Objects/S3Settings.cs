@@ -26,6 +26,9 @@ internal sealed record S3Settings(Uri Endpoint)
     /// <summary>The source of the key's current secret.</summary>
     public Func<string> Secret { get; init; } = static () => "";
 
+    /// <summary>The source of the settings as last reloaded; null if they never are.</summary>
+    public Func<S3Settings>? Reloaded { get; init; }
+
     /// <summary>Returns the name by which the user knows a setting, such as <c>ca-file</c>.</summary>
     public Func<string, string> NameOf { get; init; } = SettingName;
 
@@ -94,6 +97,9 @@ internal sealed record S3Settings(Uri Endpoint)
             return null;
         }
     }
+
+    /// <summary>Returns the settings that have the current access key.</summary>
+    public S3Settings Latest() => Reloaded?.Invoke() ?? this;
 
     /// <summary>Returns the directory of a location if the endpoint is a directory, otherwise the location.</summary>
     public ObjectLocation Resolve(ObjectLocation location) => Endpoint.IsFile && location.Bucket is { } bucket

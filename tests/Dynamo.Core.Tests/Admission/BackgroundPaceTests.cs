@@ -139,6 +139,21 @@ public class BackgroundPaceTests
         Assert.Equal(Settings.MaxTransferRate, _pace.TransferRate);
     }
 
+    [Fact]
+    public void The_transfer_rate_follows_reloaded_limits()
+    {
+        var latest = Settings with { MaxTransferRate = 2 << 20 };
+        var pace = new BackgroundPace(Settings with { Reloaded = () => latest });
+        Assert.Equal(2 << 20, pace.TransferRate);
+
+        // A voter's earlier report must not keep the rate at the old maximum.
+        pace.TransferLimit = pace.ReducedTransferRate;
+        latest = Settings with { MinTransferRate = 500 << 20, MaxTransferRate = 600 << 20 };
+        Assert.Equal(600 << 20, pace.TransferRate);
+        pace.OnLag(TimeSpan.FromSeconds(1), backlog: 0, _now);
+        Assert.Equal(500 << 20, pace.TransferRate);
+    }
+
     private void FeedBusy(TimeSpan lag, int windows)
     {
         for (; windows > 0; windows--)

@@ -126,6 +126,22 @@ public sealed class S3RequestTests : IAsyncLifetime
         Assert.Contains("no data for 30 seconds", error.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_reloaded_access_key_signs_the_next_request()
+    {
+        List<string> seen = [];
+        var settings = await Serve(http =>
+        {
+            seen.Add(http.Request.Headers.Authorization.ToString().Split('=', '/')[1]);
+            return http.Request.Body.CopyToAsync(Stream.Null);
+        });
+        var store = Open(settings with { Reloaded = () => settings });
+        await store.Put("key", new byte[1], default);
+        settings = settings with { KeyId = "next" };
+        await store.Put("key", new byte[1], default);
+        Assert.Equal(["id", "next"], seen);
+    }
+
     private IObjectStore Open(S3Settings settings, S3Headers? headers = null)
     {
         _clients.Add(new ObjectStorage(settings, _time));

@@ -72,6 +72,18 @@ public sealed class TopTests
     public void An_expression_has_names_but_no_values(string request, string expected) =>
         Assert.Equal(expected, ExpressionText.Of(JsonElement.Parse(request)));
 
+    [Theory]
+    [InlineData("SELECT `a` FROM `t`.`i` WHERE `pk` = ? AND mail = `bob`")]
+    [InlineData("SELECT * FROM t WHERE `bob` = mail OR mail IN (`bob`, ?) OR mail BETWEEN `bob` AND `bob`")]
+    [InlineData("SELECT * FROM t WHERE begins_with (mail, `bob`) AND contains (`tags`, ?) AND `x` IS MISSING")]
+    [InlineData("UPDATE t SET n = n + ?, `mail` = `bob` SET l = list_append (`bob`, l) WHERE pk = bob")]
+    public void A_value_that_is_written_as_a_name_is_hidden(string statement)
+    {
+        statement = statement.Replace('`', '"');
+        var request = JsonSerializer.SerializeToElement(new { Statement = statement });
+        Assert.Equal(statement.Replace("bob", "?"), ExpressionText.Of(request));
+    }
+
     [Fact]
     public async Task Every_operation_on_items_counts_its_key_also_when_it_is_throttled()
     {
@@ -124,7 +136,8 @@ public sealed class TopTests
         _time.Advance(TimeSpan.FromMinutes(1));
         audit.Advance();
 
-        var times = events.ToLookup(static logged => logged.Name, static logged => (long)logged.Fields[^1].Value);
+        var times = events.ToLookup(
+            static logged => logged.Name, static logged => (long)logged.Fields.Single(f => f.Name == "times").Value);
         Assert.Equal((41, 10_000L), (times["access_denied"].Count(), times["access_denied"].Sum()));
         Assert.Equal(60, times["admin_action"].Sum());
     }

@@ -95,6 +95,29 @@ def scrape():
     assert len(alerts) == Path("config/prometheus-alerts.yml").read_text().count("- alert:")
 
 
+def reload():
+    def statuses():
+        # Each new connection goes to the next pod.
+        tables, found = Connection(kubelet, 8000), set()
+        for _ in pods:
+            try:
+                found.add(tables.dynamodb("reports", secret, "DescribeTable")["Table"]["TableStatus"])
+            except OSError as error:
+                found.add("unknown key" if "UnrecognizedClient" in str(error) else str(error))
+            tables.close()
+        return found
+
+    step("Adding an access key, whose secret arrives late, and removing it")
+    pods, secret = kubelet.nodes(), secrets.token_hex(32)
+    run(f"helm upgrade {RELEASE} --no-hooks --set accessKeys[2].id=reports,accessKeys[2].may=read")
+    until("the secret is missed", lambda: all(pod.has_logged("config_rejected") for pod in pods.values()))
+    api.call("PATCH", f"{CORE}/secrets/dynamo", {"stringData": {"reports.secret": secret}})
+    until("the key is accepted", lambda: statuses() == {"ACTIVE"})
+    run(f"helm upgrade {RELEASE} --no-hooks")
+    until("the key is rejected", lambda: statuses() == {"unknown key"})
+    assert not any(pod.is_deleted for pod in pods.values())
+
+
 def restart():
     step("Rolling restart, with a compaction of dynamo-2 and a stale name for dynamo-0")
     old = kubelet.nodes()
@@ -193,7 +216,7 @@ threading.excepthook = abort
 # The first process of a namespace ignores signals that it does not handle.
 signal.signal(signal.SIGTERM, lambda *_: os._exit(143))
 app, work, logs = map(Path, sys.argv[1:4])
-stages = {"restart": restart, "scale": scale, "restore": restore}
+stages = {"reload": reload, "restart": restart, "scale": scale, "restore": restore}
 assert stages.keys() >= set(sys.argv[4:]), f"The stages are {', '.join(stages)}."
 os.umask(0o022)
 run("mount -t tmpfs tmpfs /run")

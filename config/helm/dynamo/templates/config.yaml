@@ -24,6 +24,15 @@ metadata:
   name: {{ $name }}
 data:
   layout: {{ quote $layout }}
+  reloadable.conf: |
+    include "node.conf"
+    dynamo.dynamodb.access-keys = [
+      { id = admin, may = administer, secret-file = "/etc/dynamo-tls/token" }
+      {{- range .Values.accessKeys }}
+      {{ toJson (merge (dict "secret-file" (printf "/etc/dynamo-tls/%s.secret" .id)) .) }}
+      {{- end }}
+    ]
+    {{- with .Values.reloadableConfig }}{{ nindent 4 . }}{{ end }}
   node.conf: |
     dynamo {
       cluster {

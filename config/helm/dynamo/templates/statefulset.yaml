@@ -1,8 +1,7 @@
 {{- $name := .Release.Name }}
-{{- $keys := list (dict "id" "admin" "may" "administer" "secret-file" "/etc/dynamo-tls/token") }}
-{{- range .Values.accessKeys }}
-{{- $keys = append $keys (merge (dict "secret-file" (printf "/etc/dynamo-tls/%s.secret" .id)) .) }}
-{{- end -}}
+{{- /* The values whose change restarts the pods. Versions before 0.9.0 cannot reload. */}}
+{{- $reloads := not (regexMatch "^v?0\\.[0-8]\\." (toString .Values.image.tag)) }}
+{{- $fixed := dict "Release" .Release "Values" (ternary (omit .Values "accessKeys" "reloadableConfig") .Values $reloads) -}}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -28,7 +27,7 @@ spec:
     metadata:
       labels: { app: {{ $name }} }
       annotations:
-        checksum/config: {{ include (print .Template.BasePath "/config.yaml") . | sha256sum | quote }}
+        checksum/config: {{ include (print .Template.BasePath "/config.yaml") $fixed | sha256sum | quote }}
     spec:
       # Must exceed shutdown-delay and drain-timeout, plus the longest time that preStop takes.
       terminationGracePeriodSeconds: 690
@@ -48,7 +47,7 @@ spec:
       containers:
         - name: dynamo
           # Nodes beyond the initial members must set their own address; initial members must not.
-          # Newer settings are not in the ConfigMap, which pods of earlier versions still read during an upgrade.
+          # Newer settings are not in node.conf, which pods of earlier versions still read during an upgrade.
           command: ["bash", "-c"]
           args:
             - |
@@ -58,11 +57,19 @@ spec:
               while [ -e "$hold" ]; do sleep 1; done
               ordinal=${POD_NAME##*-}
               if [ "$ordinal" -ge 3 ]; then set -- -D "dynamo.node.address=$POD_NAME.{{ include "dynamo.domain" . }}:9001"; fi
-              exec dotnet Dynamo.Node.dll --config /etc/dynamo/node.conf "$@" \
+              {{- if $reloads }}
+              # The kubelet updates each volume in its own time, so a new key's secret may arrive after its entry.
+              state() { cat /etc/dynamo/reloadable.conf; echo /etc/dynamo-tls/*; }
+              node=$BASHPID seen=$(state)
+              while sleep 5 && kill -0 $node 2>/dev/null; do
+                now=$(state)
+                if [ "$now" != "$seen" ]; then seen=$now; kill -HUP $node; fi
+              done &
+              {{- end }}
+              exec dotnet Dynamo.Node.dll --config /etc/dynamo/reloadable.conf "$@" \
                 -D 'dynamo.remote.tls.ca-file={{ include "dynamo.certificates" . }}/ca.crt' \
                 -D 'dynamo.http.shutdown-delay=10s' \
-                -D 'dynamo.dynamodb.port=8000' \
-                -D 'dynamo.dynamodb.access-keys={{ toJson $keys | replace "'" "'\\''" }}'
+                -D 'dynamo.dynamodb.port=8000'
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }

@@ -50,7 +50,7 @@ internal sealed class BackgroundBudget : ConsensusTask
     public bool IsCopying => Node.Now < _copyingUntil;
 
     private bool IsPaceReported =>
-        _reported?.BackgroundShare == _pace.Share && _reported.TransferRate == _pace.TransferRate;
+        _reported?.BackgroundShare == _pace.Share && _reported.TransferRate == _pace.ReducedTransferRate;
 
     private Instant NextTurn => _waiting.Count > 0 ? _pausedUntil
         : _waitingComparisons.Count > 0 ? Later(_pausedUntil, _comparisonsPausedUntil)
@@ -144,7 +144,7 @@ internal sealed class BackgroundBudget : ConsensusTask
     /// <summary>Reports a change of the share to the node's other background work, and sets the timer.</summary>
     public void Review()
     {
-        if (!IsPaceReported) Node.Send(Node.Self, _reported = new VoterLoad(_pace.Share, _pace.TransferRate));
+        if (!IsPaceReported) Node.Send(Node.Self, _reported = new VoterLoad(_pace.Share, _pace.ReducedTransferRate));
         WakeAt(Instant.Min(_pace.Deadline, Later(Instant.Min(NextTurn, NextTransferTurn), Node.Now)));
     }
 
