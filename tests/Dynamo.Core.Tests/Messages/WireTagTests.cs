@@ -27,9 +27,10 @@ public class WireTagTests
             CasesOf<ClientRequest>().Except([
                 typeof(MergeRequest), typeof(UpdateRequest), typeof(AcceptLossRequest), typeof(SafetyRequest),
                 typeof(VersionLimitRequest), typeof(BulkWriteRequest), typeof(BulkSwapRequest),
-                typeof(NearestRequest)]),
+                typeof(NearestRequest), typeof(FinalizeRequest)]),
             WireCases.Requests);
-        AssertCases<OutcomeTag>(CasesOf<Outcome>().Except([typeof(SafetyReport), typeof(Nearest)]), WireCases.Outcomes);
+        AssertCases<OutcomeTag>(
+            CasesOf<Outcome>().Except([typeof(SafetyReport), typeof(Nearest), typeof(Finalized)]), WireCases.Outcomes);
     }
 
     [Fact]
