@@ -88,6 +88,8 @@ public static class MetricCatalogue
         Gauge("dynamo_ring_partitions", "Partitions of the ring.", static node => node.RingPartitions),
         Gauge("dynamo_ring_partitions_owned", "Partitions this node owns.", static node => node.PartitionsOwned),
         Gauge("dynamo_transfers_left", "Transfers that this node has yet to complete for a ring change.", static node => node.TransfersLeft),
+        new("dynamo_scrub_age_seconds", MetricKind.Gauge, "s", "Time since the start of the last complete scrub.",
+            static node => node.ScrubAge is { } age ? [new Sample(Math.Max(0, age.TotalSeconds))] : []),
         Gauge("dynamo_consistent_groups_unsettled", "Partitions of consistent types whose voters are changing, or need to.",
             static node => node.GroupsUnsettled),
         Gauge("dynamo_invariant_violations", "Violations of consensus invariants since the node started.",

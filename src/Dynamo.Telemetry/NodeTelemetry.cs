@@ -238,6 +238,7 @@ public sealed class NodeTelemetry : IDisposable
                 BytesWritten = requests.BytesWritten,
                 TransfersLeft = _counters.TransfersLeft,
                 Transfers = _transfers.Read(),
+                ScrubAge = _options.Time.GetUtcNow() - _counters.ScrubbedAt,
                 GroupsUnsettled = _counters.GroupsUnsettled,
                 InvariantViolations = _counters.InvariantViolations,
                 Transactions = _counters.Transactions,

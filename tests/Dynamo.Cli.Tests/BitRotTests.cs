@@ -30,6 +30,9 @@ public sealed class BitRotTests : IAsyncLifetime, IDisposable
             Assert.IsType<Stored>(await _cluster["node1"].Port.Execute(write));
         }
 
+        // Only replicas with some hundred keys save their trees at a clean stop.
+        foreach (var batch in Enumerable.Range(0, 2_400).Chunk(100))
+            await Task.WhenAll(batch.Select(i => _cluster["node1"].Put("filler", $"{i}", "x")));
         await _cluster.Repair();
     }
 
@@ -47,6 +50,8 @@ public sealed class BitRotTests : IAsyncLifetime, IDisposable
 
         await Damage(static _ => { });
         foreach (var key in victims) await AssertIntact("node1", key);
+        using var http = new HttpClient();
+        Assert.Contains("\ndynamo_scrub_age_seconds ", await http.GetStringAsync($"{_cluster["node1"].Url}/metrics"));
     }
 
     [Fact]
@@ -79,8 +84,8 @@ public sealed class BitRotTests : IAsyncLifetime, IDisposable
         await Damage(ClearPageOfItems, wipe: "node3");
 
         ToolRun accepted = null!;
-        await Eventually("the nodes have loaded their groups", async () =>
-            (accepted = await Run("bucket-type", "accept-loss", "accounts", "--confirm")).ExitCode != 4);
+        await Eventually("a group is stuck in its copy", async () =>
+            (accepted = await Run("bucket-type", "accept-loss", "accounts", "--confirm")).ExitCode is not (0 or 4));
 
         Assert.Equal(1, accepted.ExitCode);
         Assert.Matches("node1 is damaged.*salvage", accepted.Error);

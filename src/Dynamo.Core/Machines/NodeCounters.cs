@@ -48,6 +48,9 @@ public sealed class NodeCounters
     /// <summary>The number of partition transfers that a ring change still needs.</summary>
     public int TransfersLeft { get; private set; }
 
+    /// <inheritdoc cref="Observation.Scrubbed"/>
+    internal DateTimeOffset? ScrubbedAt { get; private set; }
+
     /// <inheritdoc cref="Observation.GroupsUnsettled"/>
     internal int GroupsUnsettled { get; private set; }
 
@@ -97,6 +100,9 @@ public sealed class NodeCounters
                 break;
             case Observation.InvariantViolated:
                 InvariantViolations++;
+                break;
+            case Observation.Scrubbed scrub:
+                ScrubbedAt = DateTimeOffset.FromUnixTimeMilliseconds(scrub.VerifiedSince.Microseconds / 1000);
                 break;
             case Observation.GroupsUnsettled groups:
                 GroupsUnsettled = groups.Count;

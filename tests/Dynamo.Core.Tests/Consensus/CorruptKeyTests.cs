@@ -92,6 +92,26 @@ public sealed class CorruptKeyTests : IDisposable
         Assert.DoesNotContain(_effects, static effect => effect is Effect.Send(_, RowsReply or PageMatch));
     }
 
+    [Theory]
+    [InlineData(20)]
+    [InlineData(3_000)]
+    public void A_row_is_rebuilt_with_its_own_promise_and_only_from_the_same_ballot(int bytes)
+    {
+        _cluster.Put(_voter, "marker".PadRight(bytes));
+        var copy = _cluster.RowAt(_voter).ToStored();
+        var original = copy with { Generation = copy.Generation + 64 };
+        using (var intact = Open()) Write(intact, [new StoreChange.PutRecord(_partition, Alice, original)]);
+        var path = Path.Combine(_folder, SqliteEngine.FileName);
+        var file = File.ReadAllBytes(path);
+        file[file.AsSpan().IndexOf("marker"u8)] ^= 1;
+        File.WriteAllBytes(path, file);
+        using var store = Open();
+
+        Assert.Equal(StoreReadStatus.Corrupt, store.Read(_partition, Alice).Status);
+        Assert.Equal(original, ((IRowRebuilder)store).Rebuild(_partition, Alice, copy));
+        Assert.Null(((IRowRebuilder)store).Rebuild(_partition, Alice, copy with { Floor = copy.Floor - 1 }));
+    }
+
     [Fact]
     public void A_row_that_is_missing_between_intact_ones_is_not_damage()
     {
