@@ -28,6 +28,12 @@ internal sealed record OffsiteSummary(string Location, DateTimeOffset Now)
     /// <summary>The tables that the newest restore point lacks.</summary>
     public string[] Unprotected { get; init; } = [];
 
+    /// <summary>The bases that are partly uploaded.</summary>
+    public BaseUpload[] Uploads { get; init; } = [];
+
+    /// <summary>Whether there are buckets, although the timeline has had time for an image and has none.</summary>
+    public bool LacksImage { get; init; }
+
     public string? Error { get; init; }
 
     /// <summary>The description of what is protected and what is not.</summary>
@@ -48,6 +54,8 @@ internal sealed record OffsiteSummary(string Location, DateTimeOffset Now)
                     + (Unprotected.Length > MaxNames ? $" and {Unprotected.Length - MaxNames} more." : ".");
             }
 
+            foreach (var upload in Uploads.Take(MaxNames))
+                yield return $"The base of {upload.Table} is {Math.Floor(100 * upload.Progress)}% uploaded.";
             yield return Image is null ? "Buckets and journals are NOT protected: there is no image."
                 : $"Buckets and journals: the newest image is {Age(Image)} old. Later writes are NOT protected.";
         }
@@ -61,6 +69,8 @@ internal sealed record OffsiteSummary(string Location, DateTimeOffset Now)
             ? $"There has been no off-site restore point for {Age(RestorePoint ?? StartedAt)}. Start the nodes that "
                 + "are down, and check that every node can reach dynamo.offsite.location."
         : Now - Image > MaxImageAge ? $"The newest off-site image is {Age(Image)} old. Check its scheduled backup."
+        : LacksImage && Now - StartedAt > MaxImageAge
+            ? "The buckets and journals have no off-site image. Schedule 'dynamo backup --all --offsite'."
         : null;
 
     /// <summary>Returns whether all tables are protected, with the writes before an earlier status.</summary>
@@ -78,3 +88,6 @@ internal sealed record OffsiteSummary(string Location, DateTimeOffset Now)
         var seconds => $"{seconds / 3600:0} h",
     };
 }
+
+/// <summary>A table whose base is being uploaded, and the finished share, from 0 to 1.</summary>
+internal sealed record BaseUpload(string Table, double Progress);

@@ -1,8 +1,8 @@
 namespace Dynamo.Telemetry;
 
 /// <summary>A background task of a table.</summary>
-/// <param name="Kind">"backfill", "check", "backup", "restore", "purge", "expiry" or "history".</param>
-/// <param name="Table">The table's name, or its id for a purge.</param>
+/// <param name="Kind">The kind of job, such as "backfill", "restore" or "replication".</param>
+/// <param name="Table">The table's name, its id for a purge, or the location of off-site backups.</param>
 internal sealed record TaskSummary(string Kind, string Table)
 {
     /// <summary>The finished share, from 0 to 1, or null if it is unknown.</summary>

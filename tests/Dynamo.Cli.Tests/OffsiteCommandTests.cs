@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Dynamo.Cli.Tests.Copy;
+using Dynamo.Core;
 using Dynamo.DynamoDb;
 using Dynamo.Embedded;
 using Dynamo.Platform;
@@ -58,7 +59,7 @@ public sealed class OffsiteCommandTests : TableCopyFixture
         Assert.Equal("1=open 2=paid", await States(rebuilt, "by-state", "latest"));
         Assert.Null((await Sdk(rebuilt).DescribeTimeToLiveAsync("latest")).TimeToLiveDescription.AttributeName);
         Exits(0, await OnStorage("fetch", "--to", PathOf("fetched")));
-        Exits(0, await Copy(PathOf("fetched"), rebuilt, "--type", "default"));
+        Exits(0, await Copy(PathOf("fetched"), rebuilt, "--all-types"));
         Assert.Equal("milk", await Read(rebuilt, "carts", "ann"));
 
         var index = Objects("*").Single(static path => Directory.GetParent(path)!.Name == "images");
@@ -80,7 +81,7 @@ public sealed class OffsiteCommandTests : TableCopyFixture
 
         await using var rebuilt = await StartCluster();
         var changes = Objects("*-changes-*")[0];
-        foreach (var path in (string[])[changes, Objects("*-manifest-*")[1], Objects("*-None-*")[0]])
+        foreach (var path in (string[])[changes, Objects("0000000002-manifest-*")[0], Objects("*-None-*")[0]])
         {
             var intact = await File.ReadAllBytesAsync(path);
             foreach (var damaged in (byte[]?[])[null, intact[..^1], [.. intact[..^1], (byte)(1 ^ intact[^1])]])
@@ -170,6 +171,118 @@ public sealed class OffsiteCommandTests : TableCopyFixture
     }
 
     [Fact]
+    public async Task Chosen_and_intact_tables_are_restored_without_the_marker_and_one_copy_of_the_key()
+    {
+        string id;
+        await using (var lost = await StartCluster())
+        {
+            foreach (var table in (string[])[Orders, "carts", "users"]) await CreateFilled(lost, table);
+            await Protect(lost);
+            id = (await Sdk(lost).DescribeTableAsync(Orders)).Table.TableId;
+        }
+
+        Exits(2, await OnStorage("prune", "--before", "2999-01-01T00:00Z"));
+        Exits(0, await OnStorage("prune", "--before", "2999-01-01T00:00Z", "--force"));
+        Assert.Contains("Intact restore points: 1.", Exits(0, await OnStorage("verify")).Text);
+        Directory.Delete(Path.Combine(Location, "timelines"), recursive: true);
+        File.Delete(Objects("*").First(static path => Directory.GetParent(path)!.Name == "keys"));
+        Assert.Matches($@"(?s)Cluster: .*Size: .*orders \({id}\): a base of 0.[1-9]", (await OnStorage("list")).Text);
+        File.Delete(Assert.Single(Objects($"*{id}*")));
+        Assert.Matches("(?s)/keys/.*carts is intact.*orders has no intact", Exits(1, await OnStorage("verify")).Text);
+
+        await using var rebuilt = await StartCluster();
+        Assert.Contains("It affects orders.", Exits(1, await Restore(rebuilt)).Error);
+        Assert.Contains("table typo", Exits(1, await Restore(rebuilt, "--table", "carts", "--table", "typo")).Error);
+        var restored = Exits(0, await Restore(rebuilt, "--table", "carts", "--table", Orders, "--skip-damaged")).Text;
+        Assert.Matches(@"(?s)1 table .*NOT restored: orders.*disabled in carts \(attribute expires\)\.", restored);
+        Assert.Equal("1=open 2=open 3=open", await States(rebuilt, table: "carts"));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Only_a_restored_table_replaces_one_with_the_same_name(bool isRestored)
+    {
+        await using (var lost = await StartCluster())
+        {
+            await CreateFilled(lost);
+            await Protect(lost);
+        }
+
+        // A timeline with a recent restore point counts as in use.
+        var store = new DirectoryStore(Location);
+        var old = new Timeline(store, await Timeline.Choose(store, null, default), null, default);
+        foreach (var commit in await old.ListCommits())
+        {
+            await old.Delete(commit.Name());
+            await old.PutCommit(commit with { Time = commit.Time.AddDays(-1) });
+        }
+
+        await using var rebuilt = await StartCluster();
+        if (isRestored) Exits(0, await Restore(rebuilt));
+        else await CreateFilled(rebuilt);
+        await Protect(rebuilt);
+        var deletion = Exits(isRestored ? 0 : 1, await OnStorage("delete", "--timeline", old.Id, "--force"));
+        Assert.Equal(!isRestored, deletion.Error.Contains("lacks orders"));
+    }
+
+    [Fact]
+    public async Task A_copy_names_the_types_that_it_skips_and_can_take_all_without_the_tables()
+    {
+        await using var source = await StartCluster();
+        await using var target = await StartCluster(nodes: 3);
+        await source.CreateBucketType("journals", new BucketProperties { Consistent = true });
+        await Write(source, "carts", "ann", "milk");
+        await CreateFilled(source);
+
+        var some = Exits(0, await Copy(source["node1"].Url, target, "--type", "default"));
+        Assert.Contains("skipped: journals.", some.Error);
+        Exits(0, await Copy(source["node1"].Url, target, "--all-types"));
+        Assert.Contains("journals", target["node1"].Tables!.Node.BucketTypes.Keys);
+        Assert.Empty((await Sdk(target).ListTablesAsync()).TableNames ?? []);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Only_buckets_make_a_timeline_without_an_image_a_problem(bool hasBucket)
+    {
+        await using var cluster = await StartCluster();
+        await CreateFilled(cluster);
+        if (hasBucket) await Write(cluster, "carts", "ann", "milk");
+        await Protect(cluster);
+        var service = cluster["node1"].Tables!;
+        var state = (await service.Offsite.ReadState())!;
+        await state.Change(service.Store, static old => old with { StartedAt = old.StartedAt.AddDays(-3) });
+
+        Assert.Equal(hasBucket, (await Run(cluster, "status")).Text.Contains("have no off-site image"));
+        using var http = new HttpClient();
+        var metrics = new Uri($"{cluster["node1"].Url}/metrics");
+        await Eventually(async () => hasBucket == (await http.GetStringAsync(metrics))
+            .Contains("\ndynamo_offsite_image_age_seconds 259", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_base_that_cannot_be_read_fails_the_status_and_the_metric()
+    {
+        await using var cluster = await StartCluster();
+        await CreateFilled(cluster);
+        await Protect(cluster);
+        var service = cluster["node1"].Tables!;
+        await Eventually(async () => await service.Offsite.ReadState() is { VerifiedAt: not null, UnverifiedRound: 0 });
+        var path = Assert.Single(Objects($"*{(await service.Catalog.Describe(Orders)).Id}*"));
+
+        // Unlike permissions, a size above the limit also stops root.
+        await using (var file = File.OpenWrite(path)) file.SetLength(IObjectStore.MaxBytes + 1L);
+        await (await service.Offsite.ReadState())!.Change(service.Store, static old => old with { VerifiedAt = null });
+
+        using var http = new HttpClient();
+        await Eventually(async () => (await http.GetStringAsync(new Uri($"{cluster["node1"].Url}/metrics")))
+            .Contains("\ndynamo_offsite_failing 1", StringComparison.Ordinal));
+        Assert.Contains(Path.GetFileName(path), Exits(1, await Run(cluster, "status")).Text);
+    }
+
+    [Fact]
     public async Task Waiting_ends_when_the_timeline_is_replaced()
     {
         await using var cluster = await StartCluster();
@@ -186,6 +299,12 @@ public sealed class OffsiteCommandTests : TableCopyFixture
         });
 
         Assert.Contains("stopped or restarted", Exits(1, await waiting).Error);
+    }
+
+    private async Task Protect(EmbeddedCluster cluster)
+    {
+        Exits(0, await Run(cluster, "offsite", "start"));
+        Exits(0, await Run(cluster, "offsite", "wait"));
     }
 
     private string[] Objects(string pattern) =>

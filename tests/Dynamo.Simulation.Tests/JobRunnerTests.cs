@@ -59,11 +59,34 @@ public sealed class JobRunnerTests
         });
     }
 
+    [Fact]
+    public void An_unexpected_exception_is_logged_with_its_type_and_stack()
+    {
+        var job = new Probe { Error = new InvalidOperationException("A bug.") };
+        Run([job], (t, _) => t.Until(() => Task.FromResult(_log.Count > 0)));
+        Assert.Matches(@"Probing orders .* System.InvalidOperationException: A bug.\s+at ", Assert.Single(_log));
+    }
+
+    [Fact]
+    public void A_step_without_work_backs_off_at_once_and_until_it_is_resumed()
+    {
+        var second = TimeSpan.FromSeconds(1);
+        var job = new Probe(retryAfter: second) { Pause = new(second, 600 * second, BacksOff: true) };
+        Run([job], async (t, runner) =>
+        {
+            await t.Cluster.Delay(45 * Second);
+            Assert.Equal(6, job.Steps);
+            runner.Resume(job, "id");
+            await t.Cluster.Delay(4 * Second);
+            Assert.Equal(9, job.Steps);
+        });
+    }
+
     private void Run(Job[] jobs, Func<QuietTables, JobRunner, Task> script) => QuietTables.Run(
         QuietTables.Of(3, partitions: 8),
         async t =>
         {
-            var runner = new JobRunner(t.Service.Catalog, (_, name, message) => _log.Add($"{name}: {message}"));
+            var runner = new JobRunner(t.Service.Catalog, (_, name, message, _) => _log.Add($"{name}: {message}"));
             t.Cluster.Watch(runner.Run(jobs, default));
             await script(t, runner);
             return true;
@@ -76,6 +99,8 @@ public sealed class JobRunnerTests
 
         public Exception? Error { get; set; }
 
+        public StepPause Pause { get; init; } = TimeSpan.FromSeconds(20);
+
         public int Steps { get; private set; }
 
         public override TimeSpan? RetryAfter => retryAfter;
@@ -83,10 +108,10 @@ public sealed class JobRunnerTests
         public override ValueTask<IEnumerable<JobStep>?> Due(JobPoll poll) =>
             new((IsDue ?? throw new InvalidDataException("Unreadable.")) ? [new("probe", "id", "orders", Step)] : []);
 
-        private Task<TimeSpan> Step()
+        private Task<StepPause> Step()
         {
             Steps++;
-            return Error is null ? Task.FromResult(TimeSpan.FromSeconds(20)) : throw Error;
+            return Error is null ? Task.FromResult(Pause) : throw Error;
         }
     }
 }

@@ -39,6 +39,17 @@ public class ReplicationCostTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public void Spreading_writes_over_a_hundred_tables_at_most_doubles_their_cost_and_adds_no_lag()
+    {
+        var (one, hundred) = (WriteCost(1), WriteCost(100));
+
+        // In each direction, a write takes an announcement, a pull and a later check.
+        Check("calls per write", hundred.Calls / 5, 0, 7);
+        Check("times the events", hundred.Events / one.Events, 0, 2);
+        Check("seconds more lag", hundred.Lag - one.Lag, -1, 0.02);
+    }
+
+    [Fact]
     public void An_idle_table_among_many_reacts_promptly() => Run([Three, Three], async r =>
     {
         var tables = await r.Create(12);
@@ -146,6 +157,30 @@ public class ReplicationCostTests(ITestOutputHelper output)
         var dueAt = service.Time.GetUtcNow() + SweepState.MaxInterval;
         foreach (var table in await service.Catalog.List())
             await service.Store.WriteState(table.Id, await service.Store.ReadState(table.Id) with { DueAt = dueAt });
+    }
+
+    private (double Calls, double Events, double Lag) WriteCost(int count)
+    {
+        const int seconds = 30, writes = 5 * seconds;
+        (double Calls, double Events, double Lag) cost = default;
+        Run([One, One], async r =>
+        {
+            var tables = await r.Create(count);
+            await Task.WhenAll(Age(r.East), Age(r.West));
+            await r.East.Delay(40 * Second);
+            foreach (var store in new[] { ServiceOf(r.East).Store, ServiceOf(r.West).Store })
+                store.Limits = store.Limits with { IdleAfter = new JobLimits().IdleAfter };
+            var (calls, events) = (r.Network.Calls, r.Events);
+            var lags = await Task.WhenAll(Enumerable.Range(1, writes).Select(async i =>
+            {
+                await r.East.Delay(i * Second / 5);
+                await Put(r.East, r.East.Pick(tables), i);
+                return await r.UntilWestHas(i);
+            }));
+            cost = ((r.Network.Calls - calls) / (double)seconds, (r.Events - events) / (double)seconds, lags.Average());
+        });
+        output.WriteLine($"{count} tables: {cost.Calls:F1} calls/s, {cost.Events:F0} events/s, {cost.Lag:F3} s of lag");
+        return cost;
     }
 
     private double[] IdleCost(int tables)

@@ -76,6 +76,9 @@ internal sealed class CopyCommand
     private readonly Option<string[]> _types =
         Valued<string[]>("--type", "TYPE", "Copy this bucket type. Repeatable. Default: all that the source lists.");
 
+    private readonly Option<bool> _allTypes =
+        Flag("--all-types", "Copy all bucket types, including journals, but no table unless --table names it.");
+
     private readonly Option<string[]> _buckets =
         Valued<string[]>("--bucket", "BUCKET", "Copy this bucket. Repeatable. Default: all buckets.");
 
@@ -153,7 +156,7 @@ internal sealed class CopyCommand
         {
             _from, _to, _types, _buckets, _deletes, _dryRun, _verify, _rate, _parallel, _notes, _allowStale, _sourceId,
             _keyFile, _tables, _as, _region, _undelete, _follow, _streams, _cutover, _export, _existing, _readUnits,
-            _resume,
+            _resume, _allTypes,
         };
         foreach (var option in _sourceAccess.All) command.Options.Add(option);
         command.Validators.Add(result =>
@@ -165,6 +168,8 @@ internal sealed class CopyCommand
             if (result.GetValue(_as) is not null && (result.GetValue(_tables) is not [_]
                 || result.GetValue(_types) is [_, ..] || result.GetValue(_buckets) is [_, ..]))
                 result.AddError("--as needs exactly one --table, and no --type or --bucket.");
+            if (result.GetValue(_allTypes) && (result.GetValue(_types) is [_, ..] || result.GetValue(_as) is not null))
+                result.AddError("--all-types cannot be combined with --type or --as.");
             if (result.GetResult(_notes)?.Tokens is [var notes] && Files.Trim(notes.Value).Length == 0)
                 result.AddError("--notes must name a file.");
             if (result.GetValue(_verify) && (result.GetValue(_deletes) || result.GetValue(_dryRun)))
@@ -193,6 +198,7 @@ internal sealed class CopyCommand
         var options = new CopyOptions
         {
             Types = parse.GetValue(_types) ?? [],
+            AllTypes = parse.GetValue(_allTypes),
             Buckets = parse.GetValue(_buckets) ?? [],
             Tables = parse.GetValue(_tables) ?? [],
             Renaming = parse.GetValue(_as) is { } name && name != parse.GetValue(_tables)![0] ? new(name) : null,
@@ -225,7 +231,7 @@ internal sealed class CopyCommand
             KeyFile = parse.KeyFile(_keyFile),
         };
         using var source = await sources.Open(from, cancel);
-        if (source is RiakSource) Reject(parse, "does not apply to Riak", _tables, _existing);
+        if (source is RiakSource) Reject(parse, "does not apply to Riak", _tables, _existing, _allTypes);
         else Reject(parse, "applies only to Riak", _sourceId);
         if (source is not BackupSource) Reject(parse, "applies only to backups", _undelete);
         using var target = await OpenTarget(parse, cancel);
@@ -256,7 +262,7 @@ internal sealed class CopyCommand
     private async Task FromDynamoDb(
         ParseResult parse, DynamoDbEndpoint endpoint, CopyOptions options, CopyReport report, CancellationToken cancel)
     {
-        Reject(parse, "does not apply to DynamoDB", _types, _buckets, _sourceId, _undelete);
+        Reject(parse, "does not apply to DynamoDB", _types, _buckets, _sourceId, _undelete, _allTypes);
         if (Directory.Exists(options.CutoverFile))
             throw new CommandFailure(ExitCode.Usage, "--cutover-file must name a file, not a directory.");
         var (access, parallel) = (_sourceAccess.Read(parse), parse.GetValue(_parallel) ?? DefaultParallel);

@@ -13,6 +13,7 @@ internal sealed class BucketSelection(ICopySource source, CopyOptions options, C
     {
         if (!options.IncludesBuckets) return [];
         var types = await source.Types(options.Types, cancel);
+        if (options is { Types.Count: > 0, Buckets.Count: 0 } && source is not RiakSource) await NameSkipped(cancel);
         _hasTypes = types.Any(static type => type.Name != TypedBucket.Default || type.IsConfigured == true);
         if (source is DynamoSource && options.Buckets.Count == 0 && types.Any(static t => t.ConfiguredBuckets is null))
             report.Print(
@@ -62,5 +63,13 @@ internal sealed class BucketSelection(ICopySource source, CopyOptions options, C
             report.Fail(name, "The source has no keys or properties in such a bucket. Check --bucket and --type.");
         if (options is { IncludesBuckets: true, Buckets.Count: 0 } && _found.Count == 0 && !_hasTypes)
             report.Fail("--from", $"No keys or properties were found in {source.Name}. Check --from and --type.");
+    }
+
+    private async Task NameSkipped(CancellationToken cancel)
+    {
+        var skipped = (await source.Types([], cancel)).Where(static type => type.IsActive)
+            .Select(static type => type.Name).Except([.. options.Types, TableType.Name]).ToList();
+        if (skipped.Count > 0)
+            report.Warn($"These bucket types are skipped: {string.Join(", ", skipped)}. --all-types includes them.");
     }
 }

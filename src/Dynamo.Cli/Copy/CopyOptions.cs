@@ -10,6 +10,9 @@ internal sealed record CopyOptions
     /// <summary>The bucket types; empty for all that the source lists.</summary>
     public IReadOnlyList<string> Types { get; init; } = [];
 
+    /// <summary>Whether all bucket types are selected, and only the tables that are named.</summary>
+    public bool AllTypes { get; init; }
+
     /// <summary>The buckets; empty for all.</summary>
     public IReadOnlyList<string> Buckets { get; init; } = [];
 
@@ -20,10 +23,10 @@ internal sealed record CopyOptions
     public TableRenaming? Renaming { get; init; }
 
     /// <summary>Whether any bucket is selected. Naming only tables excludes them.</summary>
-    public bool IncludesBuckets => Tables.Count == 0 || Types.Count + Buckets.Count > 0;
+    public bool IncludesBuckets => AllTypes || Tables.Count == 0 || Types.Count + Buckets.Count > 0;
 
     /// <summary>Whether any table is selected. Naming only other types or buckets excludes them.</summary>
-    public bool IncludesTables => Tables.Count > 0 || Types.Count + Buckets.Count == 0
+    public bool IncludesTables => Tables.Count > 0 || (Types.Count + Buckets.Count == 0 && !AllTypes)
         || Types.Contains(TableType.Name);
 
     /// <summary>Whether to delete copied keys that the source no longer has.</summary>

@@ -6,15 +6,16 @@ namespace Dynamo.Cli.Offsite;
 // The subcommands that need only the storage.
 internal sealed partial class OffsiteCommand
 {
-    private const string NoImage = "Buckets and journals are NOT protected: there is no image.";
+    private const string NoImage = ListedTimeline.NoImage;
     private static readonly TimeSpan InUseFor = TimeSpan.FromHours(1);
 
     private readonly Option<string?> _keyFile = OffsiteLocation.KeyFileOption();
 
     private DocumentedCommand List() => OnStorage(
-        "list", "List the timelines, with their restore points and images.", "", [], async (parse, location, cancel) =>
+        "list", "List the timelines, with their tables, restore points and images.", "", [_keyFile],
+        async (parse, location, cancel) =>
         {
-            var all = await ListTimelines(location, cancel);
+            var all = await ListedTimeline.In(location, cancel);
             if (all.Count == 0)
                 throw new CommandFailure(ExitCode.Failure, $"{location.Store.Location} has no backups.");
             return Print(parse, new { Timelines = all }, all.SelectMany(static timeline => timeline.Describe()));
@@ -31,13 +32,21 @@ internal sealed partial class OffsiteCommand
                 if (await verifier.Try(() => image.Verify(timeline))) images++;
             var newest = verifier.Intact.LastOrDefault();
             var unprotected = newest is null ? [] : (await OffsitePoint.Read(timeline, newest)).Round.Unprotected();
+            var last = OffsitePoint.Among(await timeline.ListCommits()).LastOrDefault();
+            var tables = verifier.Tables.ConvertAll(
+                name => new { Name = name, Newest = verifier.Restorable.GetValueOrDefault(name)?.Time });
+            var affected = verifier.Damage.Count == 0 || newest == last ? [] : tables;
+            verifier.Damage.UnionWith(timeline.Bypassed);
+            var points = verifier.Intact.Count;
             Print(
-                parse,
-                new { Points = verifier.Intact.Count, Newest = newest?.Time, images, unprotected, verifier.Damage },
+                parse, new { points, Newest = newest?.Time, images, unprotected, verifier.Damage, tables },
                 [
                     .. verifier.Damage,
-                    $"Intact restore points: {verifier.Intact.Count}. Intact images: {images}.",
+                    $"Intact restore points: {points}. Intact images: {images}.",
                     verifier.Advice,
+                    .. affected.Select(static table => table.Newest is { } time
+                        ? $"The table {table.Name} is intact at {OffsiteCommit.Show(time)}."
+                        : $"The table {table.Name} has no intact restore point."),
                     unprotected is [] ? null : $"These tables are NOT protected: {string.Join(", ", unprotected)}.",
                     images == 0 ? NoImage : null,
                 ]);
@@ -81,7 +90,7 @@ internal sealed partial class OffsiteCommand
                 if (parse.GetValue(_timeline) is not { } id || !parse.GetValue(force))
                     throw new CommandFailure(
                         ExitCode.Usage, "This cannot be undone, so it needs --timeline and --force.");
-                var all = await ListTimelines(location, cancel);
+                var all = await ListedTimeline.In(location, cancel);
                 var old = all.Find(timeline => timeline.Id == id)
                     ?? throw new CommandFailure(ExitCode.Failure, $"There is no timeline {id}.");
                 var written = old.Newest ?? await location.Store.List($"{id}/", cancel)
@@ -91,13 +100,42 @@ internal sealed partial class OffsiteCommand
                 if ((old.Newest is not null && !all.Exists(other => other.NewestComplete > old.Newest))
                     || (old.Images is [.., var last] && !all.Exists(other => other.Images.LastOrDefault() > last)))
                     throw new CommandFailure(ExitCode.Failure, $"{id} has the newest restore point or image.");
-                var newest = all.MaxBy(static timeline => timeline.NewestComplete)!.Id;
-                if (!parse.GetValue(abandon) && (await TablesIn(location, id, cancel))
-                    .Except(await TablesIn(location, newest, cancel)).ToList() is [_, ..] lost)
-                    throw new CommandFailure(ExitCode.Failure, $"The newest timeline lacks {string.Join(", ", lost)}. "
-                        + "Restore these tables first, or pass --abandon-tables.");
+                if (!parse.GetValue(abandon)) RequireTables(old, all.MaxBy(static other => other.NewestComplete)!);
                 await new Timeline(location.Store, id, key: null, cancel).DeleteAll();
                 return Print(parse, new { Deleted = id }, $"The timeline {id} is deleted.");
+            });
+    }
+
+    private static void RequireTables(ListedTimeline old, ListedTimeline newest)
+    {
+        if ((old.Error ?? newest.Error) is { } error) throw new CommandFailure(ExitCode.Failure, error);
+        if (old.Tables.FindAll(table => !newest.Protects(table)) is not [_, ..] lost) return;
+        throw new CommandFailure(
+            ExitCode.Failure,
+            $"The newest timeline lacks {string.Join(", ", lost.Select(static table => table.Name))}; another table "
+            + "with the same name does not count. Restore these tables first, or pass --abandon-tables.");
+    }
+
+    private DocumentedCommand Prune()
+    {
+        var force = new Option<bool>("--force") { Description = "Confirm that the earlier backups are given up." };
+        var before = new Option<DateTimeOffset?>("--before")
+        {
+            Description = "Keep what a restore to this time, or to a later one, needs.",
+            HelpName = "TIME",
+            Required = true,
+            CustomParser = ParseTime,
+        };
+        return OnStorage(
+            "prune", "Delete old restore points and images, even if the storage is full.",
+            " --before 2026-05-04T00:00Z --force", [before, force, _timeline, _keyFile],
+            async (parse, location, cancel) =>
+            {
+                if (!parse.GetValue(force))
+                    throw new CommandFailure(ExitCode.Usage, "This cannot be undone, so it needs --force.");
+                var (timeline, time) = (await location.Open(parse.GetValue(_timeline), cancel), parse.GetValue(before));
+                var (points, images) = await OffsitePruning.Run(timeline, time!.Value);
+                return Print(parse, new { points, images }, $"Deleted restore points: {points}. Images: {images}.");
             });
     }
 
@@ -119,48 +157,5 @@ internal sealed partial class OffsiteCommand
             return await run(parse, location, cancel);
         });
         return command;
-    }
-
-    private static async Task<IEnumerable<string>> TablesIn(OffsiteLocation at, string id, CancellationToken cancel)
-    {
-        var timeline = await at.Open(id, cancel);
-        return OffsitePoint.Among(await timeline.ListCommits()) is not [.., var last] ? []
-            : from table in (await OffsitePoint.Read(timeline, last)).Round.Tables.Values
-              where table.Base is not null
-              select table.Name;
-    }
-
-    // The names of the objects are enough, so this needs no key.
-    private static async Task<List<ListedTimeline>> ListTimelines(OffsiteLocation location, CancellationToken cancel)
-    {
-        List<ListedTimeline> all = [];
-        foreach (var id in await Timeline.ListIds(location.Store, cancel))
-        {
-            var timeline = new Timeline(location.Store, id, key: null, cancel);
-            var points = OffsitePoint.Among(await timeline.ListCommits());
-            all.Add(new ListedTimeline(
-                id, points.Count, points.FirstOrDefault()?.Time, points.LastOrDefault()?.Time,
-                points.FindLast(static point => point.Kind == PointKind.Complete)?.Time,
-                (await OffsiteImage.List(timeline)).ConvertAll(static image => image.Time)));
-        }
-
-        return [.. all.OrderBy(static timeline => timeline.Oldest)];
-    }
-
-    private sealed record ListedTimeline(
-        string Id, int RestorePoints, DateTimeOffset? Oldest, DateTimeOffset? Newest, DateTimeOffset? NewestComplete,
-        List<DateTimeOffset> Images)
-    {
-        public string?[] Describe() =>
-        [
-            $"timeline {Id}",
-            Newest is null ? "  Tables are NOT protected: there is no restore point."
-                : $"  Restore points of tables: {RestorePoints}, from {Show(Oldest)} to {Show(Newest)}",
-            Newest == NewestComplete ? null
-                : $"  Some tables are NOT in the newest. The last with all tables: {Show(NewestComplete)}",
-            Images is [] ? $"  {NoImage}" : $"  Images: {string.Join(", ", Images.Select(OffsiteCommit.Show))}",
-        ];
-
-        private static string Show(DateTimeOffset? time) => time is { } at ? OffsiteCommit.Show(at) : "none";
     }
 }

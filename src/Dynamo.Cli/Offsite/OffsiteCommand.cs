@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using System.Diagnostics;
 using System.Globalization;
 using Dynamo.Cli.Http;
@@ -55,6 +56,7 @@ internal sealed partial class OffsiteCommand(Session session)
         Examples:
           dynamo offsite restore --from s3://backups/shop
           dynamo offsite restore --from /mnt/backups --time 2026-05-04T09:30:00Z --table orders --as orders-before
+          dynamo offsite restore --from s3://backups/shop --skip-damaged
         """;
 
     private static readonly TimeSpan PollEvery = TimeSpan.FromMilliseconds(250);
@@ -76,14 +78,7 @@ internal sealed partial class OffsiteCommand(Session session)
     {
         Description = "Use the last backup up to this time, which is UTC without an offset. The default is the newest.",
         HelpName = "TIME",
-        CustomParser = static result =>
-        {
-            string[] formats = ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-dd'T'HH:mmK"];
-            var (text, culture) = (result.Tokens[0].Value, CultureInfo.InvariantCulture);
-            if (!DateTimeOffset.TryParseExact(text, formats, culture, DateTimeStyles.AssumeUniversal, out var time))
-                result.AddError($"--time must be a time such as 2026-05-04T09:30:00Z, not '{text}'.");
-            return time;
-        },
+        CustomParser = ParseTime,
     };
 
     private Terminal Terminal => session.Terminal;
@@ -93,7 +88,7 @@ internal sealed partial class OffsiteCommand(Session session)
         var command = new DocumentedCommand(
             "offsite", "Back up continuously to S3 or a directory, and restore.", Details)
         {
-            Start(), Stop(), Wait(), Restore(), List(), Verify(), Fetch(), Delete(),
+            Start(), Stop(), Wait(), Restore(), List(), Verify(), Fetch(), Prune(), Delete(),
         };
         session.Bind(command, async (parse, node, cancel) =>
         {
@@ -106,6 +101,16 @@ internal sealed partial class OffsiteCommand(Session session)
                 : ExitCode.Failure;
         });
         return command;
+    }
+
+    private static DateTimeOffset? ParseTime(ArgumentResult result)
+    {
+        string[] formats = ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-dd'T'HH:mmK"];
+        var (option, text) = (((OptionResult)result.Parent!).Option.Name, result.Tokens[0].Value);
+        if (!DateTimeOffset.TryParseExact(
+            text, formats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time))
+            result.AddError($"{option} must be a time such as 2026-05-04T09:30:00Z, not '{text}'.");
+        return time;
     }
 
     private int Print(ParseResult parse, object json, params IEnumerable<string?> lines)
@@ -191,7 +196,15 @@ internal sealed partial class OffsiteCommand(Session session)
 
     private DocumentedCommand Restore()
     {
-        var table = new Option<string?>("--table") { Description = "Restore only this table.", HelpName = "NAME" };
+        var table = new Option<string[]>("--table")
+        {
+            Description = "Restore only this table. Repeatable.",
+            HelpName = "NAME",
+        };
+        var salvage = new Option<bool>("--skip-damaged")
+        {
+            Description = "Leave out the tables that need a damaged object, instead of failing.",
+        };
         var name = new Option<string?>("--as") { Description = "Give that table another name.", HelpName = "NAME" };
         var ttl = new Option<bool>("--enable-ttl") { Description = "Keep TTL enabled, which deletes expired items." };
         var skip = new Option<bool>("--skip-unprotected")
@@ -200,28 +213,38 @@ internal sealed partial class OffsiteCommand(Session session)
         };
         var command = new DocumentedCommand("restore", "Restore tables from off-site backups.", RestoreDetails)
         {
-            _from, _timeline, _time, table, name, ttl, skip,
+            _from, _timeline, _time, table, name, ttl, skip, salvage,
         };
         session.Bind(command, async (parse, node, cancel) =>
         {
             var from = OffsiteLocation.Parse(parse.GetValue(_from)!);
+            string[] tables = [.. (parse.GetValue(table) ?? []).Distinct()];
             var request = new OffsiteRestoreRequest($"{Guid.NewGuid()}", $"{from}")
             {
                 Timeline = parse.GetValue(_timeline),
                 Time = parse.GetValue(_time),
-                Table = parse.GetValue(table),
+                Table = tables is [var only] ? only : null,
+                Tables = tables.Length > 1 ? tables : null,
+                SkipsDamaged = parse.GetValue(salvage),
                 As = parse.GetValue(name),
                 EnablesTtl = parse.GetValue(ttl),
                 SkipsUnprotected = parse.GetValue(skip),
             };
-            var begun = await node.Tables.Offsite<OffsiteRestoreState>("RestoreOffsite", cancel, request);
+            var begun = await node.Tables.Offsite<OffsiteRestoreState>(request.Operation(), cancel, request);
             var done = await Follow(node, begun!, cancel);
+            var damaged = done.Damaged ?? [];
+            var disabledTtl = begun!.DisabledTtl?.ExceptBy(damaged, static pair => pair.Key)
+                .Select(static pair => new { Table = pair.Key, Attribute = pair.Value }).ToList();
+            var withoutTtl = disabledTtl?.Select(static it => $"{it.Table} (attribute {it.Attribute})");
             return Print(
-                parse, new { done.Timeline, done.Commit.Time, done.Tables, done.Skipped },
+                parse, new { done.Timeline, done.Commit.Time, done.Tables, done.Skipped, damaged, disabledTtl },
                 $"Restored {Copy.CopyReport.Count(done.Tables, "table")} to {OffsiteCommit.Show(done.Commit.Time)}.",
                 done.Skipped is [] ? null : $"These tables are NOT restored: {string.Join(", ", done.Skipped)}.",
+                damaged is [] ? null : $"These tables are damaged, and NOT restored: {string.Join(", ", damaged)}. "
+                    + "'dynamo offsite verify' finds the newest intact restore point of each.",
                 "NOT restored: buckets, journals, stream records, table backups and replicas in other regions.",
-                request.EnablesTtl ? null : "TTL is disabled in the restored tables.",
+                request.EnablesTtl || disabledTtl is [] ? null
+                    : $"TTL is disabled in {string.Join(", ", withoutTtl ?? ["the restored tables"])}.",
                 "To protect these tables, run 'dynamo offsite start' and 'dynamo offsite wait'.");
         });
         return command;

@@ -12,20 +12,19 @@ internal sealed class TableCopy
 {
     private const string Name = "copy";
 
-    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(250), SaveEvery = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan SaveEvery = TimeSpan.FromSeconds(5);
 
     private readonly DynamoDbService _service;
     private readonly TableStore _store;
-    private readonly JobClaim? _claim;
     private readonly StoredTask _task;
     private readonly JobPace _pace;
     private readonly TableDefinition _target;
     private readonly CancellationToken _cancel;
     private TaskState _state;
 
-    private TableCopy(DynamoDbService service, JobClaim? claim, TableDefinition target, CancellationToken cancel)
+    private TableCopy(DynamoDbService service, TableDefinition target, CancellationToken cancel)
     {
-        (_service, _store, _claim, _target, _cancel) = (service, service.Store, claim, target, cancel);
+        (_service, _store, _target, _cancel) = (service, service.Store, target, cancel);
         _pace = new JobPace(_store, JobPace.Prompt);
         _task = new StoredTask(_store, target.Id);
         _state = new TaskState(TaskKinds.OfCopy(target), target.Name, Job.Id);
@@ -46,11 +45,11 @@ internal sealed class TableCopy
         for (var continues = true; continues;)
         {
             continues = false;
-            var helper = new TableCopy(service, claim: null, listed, cancel);
+            var helper = new TableCopy(service, listed, cancel);
             var joined = await helper.ReadState();
             TaskTotals? totals = null;
             if (joined?.Scan is not null && (totals = await helper.Join(joined)) is null) return;
-            await JobClaim.Run(service.Store, TableStore.ClaimKey(Name, helper.Job.Id), async claim =>
+            await JobClaim.Run(service.Store, TableStore.ClaimKey(Name, helper.Job.Id), async _ =>
             {
                 var state = await helper.ReadState();
                 continues = state?.Scan?.Id != joined?.Scan?.Id;
@@ -59,7 +58,7 @@ internal sealed class TableCopy
                 if ((state is null ? await Begin(service.Catalog, read) : read) is not { } target)
                     return;
                 listed = target;
-                continues = await new TableCopy(service, claim, target, cancel).Lead(state, totals);
+                continues = await new TableCopy(service, target, cancel).Lead(state, totals);
             });
         }
     }
@@ -265,7 +264,6 @@ internal sealed class TableCopy
         if (!await _pace.EndPage(_cancel)) return;
         try
         {
-            await _claim!.Renew();
             if (!await IsWanted()) throw new TaskSupersededException();
         }
         catch (ApiException)
@@ -277,19 +275,5 @@ internal sealed class TableCopy
     private async Task<bool> IsWanted() => await Catalog.Reread(_target)
         is { IsDeleting: false, Archived: null or { IsDiscarded: false } };
 
-    // A node that restarts must not make a long copy begin again.
-    private async Task<T> Retry<T>(Func<Task<T>> step)
-    {
-        for (var startedAt = _service.Time.GetTimestamp(); ;)
-        {
-            try
-            {
-                return await step();
-            }
-            catch (ApiException) when (_service.Time.GetElapsedTime(startedAt) < JobClaim.Lifetime)
-            {
-                await Task.Delay(RetryDelay, _service.Time, _cancel);
-            }
-        }
-    }
+    private Task<T> Retry<T>(Func<Task<T>> request) => _service.Jobs.Retry(request, _cancel);
 }

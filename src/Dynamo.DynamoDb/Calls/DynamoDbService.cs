@@ -27,7 +27,8 @@ internal sealed class DynamoDbService
         Items = new ItemStore(node, time);
         Histories = new Histories(Store, Catalog, time, requestTimeout);
         Store.CorruptItems = new CorruptItems(time, Warn);
-        Jobs = new JobRunner(Catalog, Log);
+        Jobs = new JobRunner(Catalog, (level, name, message, job) =>
+            HttpLog.Write(log, new NodeEvent(level, name, "dynamo.http", message, ("node", node.Self), ("job", job))));
     }
 
     public INodePort Node { get; }

@@ -17,14 +17,19 @@ internal abstract class Job(string activity, int slots)
 
     /// <summary>Returns the steps that are due, or null to skip this poll. Calls do not overlap.</summary>
     public abstract ValueTask<IEnumerable<JobStep>?> Due(JobPoll poll);
+
+    /// <summary>Notes that the ring or the reachable nodes have changed, so that a lead may have moved.</summary>
+    public virtual void OnMembersChanged()
+    {
+    }
 }
 
 /// <summary>The next step of a job on one subject. Another node may take it at the same time.</summary>
-/// <param name="Kind">The kind of task in the status and the metrics, or null to store no failure.</param>
+/// <param name="Kind">The kind of task in the status, the metrics and the log.</param>
 /// <param name="Id">The subject's id.</param>
 /// <param name="Subject">The name of the table, or the location, on which it works.</param>
 /// <param name="Run">Does the work, and returns the pause before the next step.</param>
-internal sealed record JobStep(string? Kind, string Id, string Subject, Func<Task<TimeSpan>> Run)
+internal sealed record JobStep(string Kind, string Id, string Subject, Func<Task<StepPause>> Run)
 {
     /// <summary>The identity within the job. Steps with one key run in turn, and a new key starts at once.</summary>
     public string Key { get; init; } = Id;
@@ -35,12 +40,27 @@ internal sealed record JobStep(string? Kind, string Id, string Subject, Func<Tas
     /// <summary>Whether the step ends the pause after the previous one.</summary>
     public bool IsUrgent { get; init; }
 
+    /// <summary>The nodes whose leader takes the step, or null for every node.</summary>
+    public WorkOwners? Owners { get; init; }
+
+    /// <summary>Returns whether this node helps the leader at the moment.</summary>
+    public Func<bool> Helps { get; init; } = static () => false;
+
     /// <summary>Returns a step that needs no pause.</summary>
     public static JobStep Of(string kind, string id, string table, Func<Task> run) => new(kind, id, table, async () =>
     {
         await run();
         return TimeSpan.Zero;
     });
+}
+
+/// <summary>The time between a step and the next.</summary>
+/// <param name="Min">The part that only <see cref="JobRunner.Wake(Job, string)"/> ends.</param>
+/// <param name="Idle">The further wait of a step without work, which <see cref="JobRunner.Resume"/> ends too.</param>
+/// <param name="BacksOff">Whether the pause starts at the minimum, and doubles with each such step in a row.</param>
+internal readonly record struct StepPause(TimeSpan Min, TimeSpan Idle = default, bool BacksOff = false)
+{
+    public static implicit operator StepPause(TimeSpan min) => new(min);
 }
 
 /// <summary>The end of an attempt whose table is gone, or whose work another node has taken over.</summary>

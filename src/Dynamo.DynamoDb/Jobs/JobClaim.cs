@@ -1,9 +1,9 @@
 namespace Dynamo.DynamoDb;
 
-/// <summary>A node's claim to a task of the sweep, which expires unless the node renews it.</summary>
+/// <summary>A node's claim to a task, which is renewed while the task runs.</summary>
 /// <remarks>
 /// A claim only prevents duplicate work. Two nodes that both believe that they hold it do no harm, because every change
-/// of the sweep is a compare-and-set.
+/// of a job is a compare-and-set.
 /// </remarks>
 internal sealed class JobClaim
 {
@@ -25,16 +25,27 @@ internal sealed class JobClaim
         _pace = new JobPace(store, JobPace.Prompt);
     }
 
+    /// <summary>Whether the claim has not expired, as of the last renewal.</summary>
+    public bool IsHeld { get; private set; }
+
     /// <summary>Runs a task under its claim, unless another node holds that.</summary>
     public static async Task Run(TableStore store, Key key, Func<JobClaim, Task> task)
     {
         // A failed condition costs a consensus round, and a read does not.
         if (await store.Read(key) is not null) return;
         var claim = new JobClaim(store, key);
-        if (!await claim.Renew()) return;
+        await claim.Renew();
+        if (!claim.IsHeld) return;
         try
         {
-            await task(claim);
+            var work = task(claim);
+            while (!work.IsCompleted)
+            {
+                await work.WaitAsync(Lifetime / 6, store.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (!work.IsCompleted) await claim.Renew().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
+            await work;
         }
         finally
         {
@@ -42,12 +53,14 @@ internal sealed class JobClaim
         }
     }
 
-    /// <summary>Yields to clients after a page, and keeps the claim. Returns false if it has expired.</summary>
-    public async Task<bool> EndPage(CancellationToken cancel) =>
-        !await _pace.EndPage(cancel) || await Renew();
+    /// <summary>Yields to clients after a page, and returns <see cref="IsHeld"/>.</summary>
+    public async Task<bool> EndPage(CancellationToken cancel)
+    {
+        await _pace.EndPage(cancel);
+        return IsHeld;
+    }
 
-    /// <summary>Extends the claim. Returns false if it has expired.</summary>
-    public async Task<bool> Renew()
+    private async Task Renew()
     {
         var holder = new Value { Body = System.Text.Encoding.UTF8.GetBytes(_store.Node.Self.Name) };
         var wasUnknown = _isUnknown;
@@ -57,9 +70,8 @@ internal sealed class JobClaim
             _context = found.Context;
         var stored = await _store.CompareAndSet(_key, _context, holder, Lifetime);
         _isUnknown = false;
-        if (stored is null) return false;
-        _context = stored.Context;
-        return true;
+        IsHeld = stored is not null;
+        _context = stored?.Context ?? _context;
     }
 
     /// <summary>Returns a past time according to a trusted clock, or null if the claim has expired.</summary>

@@ -1,7 +1,7 @@
 namespace Dynamo.DynamoDb;
 
-/// <summary>Throttles a task of the sweep while clients are active, and times its checkpoints.</summary>
-/// <remarks>A pause is proportional to the time that the page took, so the sweep slows down under load.</remarks>
+/// <summary>Throttles a step while clients are active, and times its checkpoints.</summary>
+/// <remarks>A pause is proportional to the time that the page took, so a job slows down under load.</remarks>
 /// <param name="store">The store, which reports whether clients are active.</param>
 /// <param name="pauseRatio">The longest pause, as a multiple of the time that the page took.</param>
 internal sealed class JobPace(TableStore store, int pauseRatio)
@@ -23,7 +23,7 @@ internal sealed class JobPace(TableStore store, int pauseRatio)
     /// <summary>The total time of the pages, without the pauses.</summary>
     public TimeSpan Worked { get; private set; }
 
-    /// <summary>Pauses after a page. Returns whether it is time to store the progress and renew the claim.</summary>
+    /// <summary>Pauses after a page. Returns whether it is time to store the progress.</summary>
     public async Task<bool> EndPage(CancellationToken cancel)
     {
         await Pause(pauseRatio, cancel);

@@ -8,17 +8,23 @@ namespace Dynamo.DynamoDb;
 /// Every node polls the catalog, and takes the steps that its jobs report as due. Any node can take any step, so it
 /// does not matter which nodes are up. Without the tables' type, a poll sends nothing.
 /// </remarks>
-internal sealed class JobRunner(Catalog catalog, Action<EventLevel, string, string> log)
+/// <param name="catalog">The catalog.</param>
+/// <param name="log">Receives an event's level, name and message, and the kind of its job.</param>
+internal sealed class JobRunner(Catalog catalog, Action<EventLevel, string, string, string> log)
 {
+    private const int MaxDoublings = 16;
+
     private static readonly TimeSpan SignalCheckEvery = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan MaxRest = TimeSpan.FromSeconds(1), StopTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan WarnEvery = TimeSpan.FromMinutes(10), WarnOfPollAfter = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan RecoveredAfter = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan RecoveredAfter = TimeSpan.FromMinutes(2), StandBy = TimeSpan.FromHours(1);
 
     private readonly long _startedAt = catalog.Store.Time.GetTimestamp();
     private readonly ConcurrentDictionary<Job, ConcurrentDictionary<string, Work>> _work = [];
     private readonly ConcurrentDictionary<Job, Work> _listing = [];
     private readonly Work _polling = new();
+    private IReadOnlyList<Job> _jobs = [];
+    private Task? _watching;
 
     /// <summary>Raised for a step that has violated an invariant. The step is logged and retried.</summary>
     public event Action<InvariantException>? Violated;
@@ -34,7 +40,14 @@ internal sealed class JobRunner(Catalog catalog, Action<EventLevel, string, stri
     public void Wake() => _polling.Woken.TrySetResult();
 
     /// <summary>Ends the current or next pause of a step that repeats between polls.</summary>
-    public void Wake(Job job, string key) => Find(job, key)?.Woken.TrySetResult();
+    public void Wake(Job job, string key) => Find(job, key)?.Wake();
+
+    /// <summary>Ends the current or next <see cref="StepPause.Idle"/> of such a step, and its backoff.</summary>
+    public void Resume(Job job, string key) => Find(job, key)?.Resumed.TrySetResult();
+
+    /// <summary>Repeats a request of a step while the cluster or the storage is briefly unavailable.</summary>
+    public Task<T> Retry<T>(Func<Task<T>> request, CancellationToken cancel) =>
+        RetryLoop.Run(Time, request, static error => TaskFailure.IsTransient(error) ? RetryLoop.Limit : null, cancel);
 
     /// <summary>Returns the error of the latest step with a key on this node, or null.</summary>
     public string? ErrorOf(Job job, string key) => Find(job, key)?.Error;
@@ -42,6 +55,8 @@ internal sealed class JobRunner(Catalog catalog, Action<EventLevel, string, stri
     /// <summary>Runs until it is canceled. It throws nothing.</summary>
     public async Task Run(IReadOnlyList<Job> jobs, CancellationToken cancel)
     {
+        _jobs = jobs;
+
         // No job may capture the host's SynchronizationContext.
         await TableRuntime.Yield();
 
@@ -51,13 +66,14 @@ internal sealed class JobRunner(Catalog catalog, Action<EventLevel, string, stri
         for (var signal = Signal; ;)
         {
             bool isWoken;
-            do isWoken = await Pause(_polling, Min(delay, SignalCheckEvery), cancel);
+            do isWoken = await Pause(_polling.Woken, Min(delay, SignalCheckEvery), cancel);
             while ((delay -= SignalCheckEvery) > TimeSpan.Zero && !isWoken && signal == Signal);
+            if (isWoken) _polling.Woken = new TaskCompletionSource();
             if (cancel.IsCancellationRequested) break;
 
             var startedAt = Uptime;
             signal = Signal;
-            var error = await Try(() => Poll(jobs, poll, isWoken).WaitAsync(cancel));
+            var error = await Try(() => Poll(poll, isWoken).WaitAsync(cancel));
             if (cancel.IsCancellationRequested) break;
             Report(_polling, "Reading the tables for background work", error, WarnOfPollAfter);
 
@@ -90,10 +106,35 @@ internal sealed class JobRunner(Catalog catalog, Action<EventLevel, string, stri
 
     private Work? Find(Job job, string key) => _work.GetValueOrDefault(job)?.GetValueOrDefault(key);
 
-    private async Task Poll(IReadOnlyList<Job> jobs, JobPoll poll, bool isWoken)
+    private bool IsOwn(JobStep step) => step.Owners?.IsLedBy(catalog.Store.Node) != false || step.Helps();
+
+    // A poll can wait long for the very node that has failed.
+    private async Task WatchMembers(CancellationToken cancel)
+    {
+        (Ring? Ring, NodeId[] Reachable) known = (null, []);
+        while (true)
+        {
+            await Task.Delay(SignalCheckEvery, Time, cancel);
+            if (catalog.Store.Node.View() is not { } view) continue;
+            NodeId[] reachable = [.. view.Everybody.Where(view.IsReachable)];
+            if (ReferenceEquals(view.Ring, known.Ring) && reachable.SequenceEqual(known.Reachable)) continue;
+            known = (view.Ring, reachable);
+            foreach (var job in _jobs)
+            {
+                job.OnMembersChanged();
+                foreach (var (_, work) in InOrder(job)) work.Resumed.TrySetResult();
+            }
+        }
+    }
+
+    // Hash order differs in each process, which would change a simulated run.
+    private IEnumerable<KeyValuePair<string, Work>> InOrder(Job job) =>
+        (_work.GetValueOrDefault(job)?.ToArray() ?? []).OrderBy(static work => work.Key, StringComparer.Ordinal);
+
+    private async Task Poll(JobPoll poll, bool isWoken)
     {
         await poll.Begin(isWoken);
-        foreach (var job in jobs)
+        foreach (var job in _jobs)
         {
             var error = await Try(() => StartDue(job, poll));
             if (poll.Cancel.IsCancellationRequested) return;
@@ -106,9 +147,10 @@ internal sealed class JobRunner(Catalog catalog, Action<EventLevel, string, stri
         if ((await job.Due(poll))?.ToList() is not { } steps) return;
         var known = _work.GetOrAdd(job, static _ => []);
         var keys = steps.Select(static step => step.Key).ToHashSet();
-        foreach (var (key, work) in known)
+        foreach (var (key, work) in InOrder(job))
         {
             work.IsDue = keys.Contains(key);
+            if (!work.IsDue) work.Resumed.TrySetResult();
             if (!work.IsDue && work.Running.IsCompleted) known.TryRemove(key, out _);
         }
 
@@ -116,45 +158,82 @@ internal sealed class JobRunner(Catalog catalog, Action<EventLevel, string, stri
         {
             var work = known.GetOrAdd(step.Key, _ => new Work());
             work.Step = step;
-            if (step.IsUrgent) work.Woken.TrySetResult();
+            if (step.Owners is not null) _watching ??= WatchMembers(poll.Cancel);
+            if (step.IsUrgent || (work.IsStandingBy && IsOwn(step))) work.Wake();
             if (!work.Running.IsCompleted || (Uptime < work.NotBefore && !work.Woken.Task.IsCompleted)) continue;
-            work.Woken = new TaskCompletionSource();
             work.Running = Repeat(job, work, poll.Cancel);
         }
     }
 
     private async Task Repeat(Job job, Work work, CancellationToken cancel)
     {
-        while (work is { IsDue: true, Step: { } step })
+        for (var emptySteps = 0; work is { IsDue: true, Step: { } step };)
         {
-            var pause = step.RetryAfter ?? job.RetryAfter ?? TimeSpan.Zero;
-            var error = await Try(() => job.Slots.Run(Step, cancel));
-            if (cancel.IsCancellationRequested) return;
+            work.Woken = new TaskCompletionSource();
+            work.Resumed = new TaskCompletionSource();
+            var pause = await Take(job, work, step, cancel);
+            work.NotBefore = Uptime + pause.Min;
+            if (job.RetryAfter is null || cancel.IsCancellationRequested) return;
 
-            // A step that a poll starts also succeeds while another node has the claim, which proves no recovery.
-            if (error is not null) work.FailedAt = Uptime;
-            if (error is not null || job.RetryAfter is not null || Uptime - work.FailedAt >= RecoveredAfter)
-                Report(work, $"{job.Activity} {step.Subject}", error, job.WarnAfter);
-
-            // The cause of the failure may prevent storing it too, so the retry does not wait for that.
-            if (error is not null && step.Kind is not null)
-                _ = Try(() => TaskSummaries.Record(catalog.Store, step, error));
-            work.NotBefore = Uptime + pause;
-            if (job.RetryAfter is null) return;
-            await Pause(work, pause, cancel);
-
-            async Task Step() => pause = await step.Run();
+            var idle = pause.BacksOff ? Min(pause.Idle, pause.Min * ((1 << emptySteps) - 1)) : pause.Idle;
+            var isWoken = await Pause(work.Woken, pause.Min, cancel);
+            if (idle > TimeSpan.Zero && !isWoken) await Pause(work.Resumed, idle, cancel);
+            emptySteps = pause.BacksOff && !work.Resumed.Task.IsCompleted ? Math.Min(emptySteps + 1, MaxDoublings) : 0;
         }
+
+        if (work.Error is not null) Store(work, () => TaskSummaries.Clear(catalog.Store, work.Step!));
     }
 
-    // Returns whether the work was woken. It then leaves the thread that has woken it.
-    private async Task<bool> Pause(Work work, TimeSpan pause, CancellationToken cancel)
+    private async Task<StepPause> Take(Job job, Work work, JobStep step, CancellationToken cancel)
     {
-        var woken = work.Woken.Task;
+        var (subject, startedAt) = ($"{job.Activity} {step.Subject}", Uptime);
+        work.IsStandingBy = !IsOwn(step);
+        if (work.IsStandingBy)
+        {
+            work.MayHaveStoredFailure = true;
+            Report(work, subject, error: null, job.WarnAfter);
+            return new StepPause(TimeSpan.Zero, StandBy);
+        }
+
+        StepPause pause = step.RetryAfter ?? job.RetryAfter ?? TimeSpan.Zero;
+        var error = await Try(() => job.Slots.Run(async () => pause = await step.Run(), cancel));
+        if (cancel.IsCancellationRequested) return pause;
+
+        // A step that a poll starts also succeeds while another node has the claim, which proves no recovery.
+        if (error is not null) work.FailedAt = Uptime;
+        if (error is not null || job.RetryAfter is not null || Uptime - work.FailedAt >= RecoveredAfter)
+            Report(work, subject, error, job.WarnAfter);
+        if (error is not null && (work.Storing.IsCompleted || error is TaskAbandonedException))
+        {
+            work.MayHaveStoredFailure = true;
+            Store(work, () => TaskSummaries.Record(catalog.Store, step, error, Uptime - startedAt));
+        }
+        else if (error is null && work.MayHaveStoredFailure && step.Owners?.IsLedBy(catalog.Store.Node) == true)
+        {
+            work.MayHaveStoredFailure = false;
+            Store(work, () => TaskSummaries.Clear(catalog.Store, step));
+        }
+
+        return pause;
+    }
+
+    // The cause of a failure may prevent storing it too, so the next step does not wait for that.
+    private static void Store(Work work, Func<Task> change)
+    {
+        var earlier = work.Storing;
+        work.Storing = Try(async () =>
+        {
+            await earlier;
+            await change();
+        });
+    }
+
+    // Returns whether the signal has ended the pause. It then leaves the thread that has set the signal.
+    private async Task<bool> Pause(TaskCompletionSource signal, TimeSpan pause, CancellationToken cancel)
+    {
         if (pause > TimeSpan.Zero)
-            await woken.WaitAsync(pause, Time, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        var isWoken = woken.IsCompleted;
-        if (isWoken) work.Woken = new TaskCompletionSource();
+            await signal.Task.WaitAsync(pause, Time, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var isWoken = signal.Task.IsCompleted;
         if (isWoken || pause <= TimeSpan.Zero) await TableRuntime.Yield();
         return isWoken;
     }
@@ -162,23 +241,29 @@ internal sealed class JobRunner(Catalog catalog, Action<EventLevel, string, stri
     // Restarts cause brief errors, so an unavailable cluster is logged only if it stays so.
     private void Report(Work work, string subject, Exception? error, TimeSpan warnAfter)
     {
+        var kind = work.Step?.Kind ?? "scheduling";
+        var isUnexpected = error is not (ApiException or IOException or InvalidDataException);
         if (work.Error is null) work.FailingSince = Uptime;
         work.Error = error?.Message;
         if (error is InvariantException violation) Violated?.Invoke(violation);
         if (error is null)
         {
-            if (work.WarnedAt is not null) log(EventLevel.Info, EventNames.SweepRecovered, $"{subject} works again.");
+            if (work.WarnedAt is not null)
+                log(EventLevel.Info, EventNames.SweepRecovered, $"{subject} works again.", kind);
             work.WarnedAt = null;
         }
         else if (error is TaskAbandonedException)
         {
-            log(EventLevel.Warning, EventNames.SweepFailed, $"{subject} has failed. {error.Message}");
+            log(EventLevel.Warning, EventNames.SweepFailed, $"{subject} has failed. {error.Message}", kind);
             work.WarnedAt = null;
         }
-        else if (work.WarnedAt is { } warnedAt ? Uptime - warnedAt >= WarnEvery
+        else if (work.WarnedAt is { } warnedAt
+            ? Uptime - warnedAt >= WarnEvery || (isUnexpected && error.GetType() != work.WarnedOf)
             : error is not ApiException || Uptime - work.FailingSince >= warnAfter)
         {
-            log(EventLevel.Warning, EventNames.SweepFailed, $"{subject} has failed, and will be retried: {work.Error}");
+            var message = $"{subject} has failed, and will be retried: {(isUnexpected ? $"{error}" : error.Message)}";
+            log(EventLevel.Warning, EventNames.SweepFailed, message, kind);
+            work.WarnedOf = error.GetType();
             work.WarnedAt = Uptime;
         }
     }
@@ -187,11 +272,19 @@ internal sealed class JobRunner(Catalog catalog, Action<EventLevel, string, stri
     private sealed class Work
     {
         public volatile JobStep? Step;
-        public volatile bool IsDue = true;
+        public volatile bool IsDue = true, IsStandingBy;
         public volatile string? Error;
-        public volatile TaskCompletionSource Woken = new();
-        public Task Running = Task.CompletedTask;
+        public volatile TaskCompletionSource Woken = new(), Resumed = new();
+        public Task Running = Task.CompletedTask, Storing = Task.CompletedTask;
+        public bool MayHaveStoredFailure = true;
         public TimeSpan NotBefore, FailingSince, FailedAt;
         public TimeSpan? WarnedAt;
+        public Type? WarnedOf;
+
+        public void Wake()
+        {
+            Resumed.TrySetResult();
+            Woken.TrySetResult();
+        }
     }
 }

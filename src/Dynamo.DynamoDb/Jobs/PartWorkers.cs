@@ -30,19 +30,6 @@ internal sealed class PartWorkers(
 
     private INodePort Node => task.Store.Node;
 
-    /// <summary>Returns the place of a node among the reachable owners of a partition; 3 if it is none.</summary>
-    public static int RankOf(INodePort node, PartitionId partition)
-    {
-        var (view, rank) = (node.View(), 0);
-        foreach (var owner in node.Ring.PreferenceList(partition, TableType.Properties.NVal))
-        {
-            if (owner == node.Self) return rank;
-            if (view?.IsReachable(owner) != false) rank++;
-        }
-
-        return TableType.Properties.NVal;
-    }
-
     /// <summary>Works until no part is free. Returns the scan's totals, or null unless all parts are done.</summary>
     public async Task<TaskTotals?> Run(CancellationToken cancel)
     {
@@ -91,7 +78,7 @@ internal sealed class PartWorkers(
     {
         if (!_queue.IsEmpty || _isExhausted) return;
         var free = (await task.ReadParts(scan)).Where(IsFree)
-            .Select(part => (Part: part, Rank: RankOf(Node, new PartitionId(part.Partition))))
+            .Select(part => (Part: part, Rank: WorkOwners.RankOf(Node, new PartitionId(part.Partition))))
             .OrderBy(static choice => choice.Rank).ThenBy(static _ => TableRuntime.NextUInt64()).ToList();
         foreach (var (part, _) in free.TakeWhile((choice, i) => choice.Rank == 0 || i < 2 * Workers))
         {

@@ -9,7 +9,7 @@ internal static class TaskSummaries
 {
     private const string Failures = "failures";
 
-    // Nodes take turns at a task, so none can tell that it has recovered. A failure expires unless another follows.
+    // Nodes that take turns at a task cannot tell that it has recovered. A failure expires unless another follows.
     private static readonly TimeSpan FailureLifetime = TimeSpan.FromMinutes(2), RecordEvery = TimeSpan.FromSeconds(30);
 
     /// <summary>Returns the tasks that are running or failing. It reports its own failure as their error.</summary>
@@ -35,9 +35,11 @@ internal static class TaskSummaries
                 tasks[(state.Kind, id)] = await Summarize(new StoredTask(store, id), state);
             }
 
-            foreach (var (_, found) in await store.List(Failures))
+            // Replication has several steps for a table, which usually fail together.
+            var failures = (await ReadFailures(store)).OrderBy(static failure => !failure.IsLasting).DistinctBy(
+                static failure => (failure.Kind, failure.Kind == TaskKinds.Replication ? failure.Table : failure.Id));
+            foreach (var failure in failures)
             {
-                var failure = StoredJson.Decode<TaskFailure>(found);
                 var known = tasks.GetValueOrDefault((failure.Kind, failure.Id));
                 if (known is null && !failure.IsLasting) continue;
                 tasks[(failure.Kind, failure.Id)] = (known ?? new TaskSummary(failure.Kind, failure.Table)) with
@@ -51,28 +53,45 @@ internal static class TaskSummaries
         }
         catch (ApiException error)
         {
-            return [.. tasks.Values.Select(task => task with { LastError = $"No progress is known. {error.Message}" })];
+            var message = $"No progress is known. {error.Message}";
+            return [.. tasks.Values.Select(task => task with { LastError = message }), Unknown(error.Message)];
         }
     }
 
+    /// <summary>Returns the entry that stands for the tasks or backups that could not be read.</summary>
+    public static TaskSummary Unknown(string error) => new("unknown", "") { LastError = error };
+
+    public static async Task<List<TaskFailure>> ReadFailures(TableStore store) =>
+        (await store.List(Failures)).ConvertAll(static row => StoredJson.Decode<TaskFailure>(row.Found));
+
+    /// <summary>Removes the failure of a step that is known to have recovered.</summary>
+    public static async Task Clear(TableStore store, JobStep step)
+    {
+        if (await store.Read(KeyOf(step)) is { } found) await store.CompareAndSet(KeyOf(step), found.Context, null);
+    }
+
     /// <summary>Stores a task's failure, unless one has just been stored.</summary>
-    public static async Task Record(TableStore store, JobStep step, Exception error)
+    public static async Task Record(TableStore store, JobStep step, Exception error, TimeSpan duration)
     {
         var message = $"{store.Node.Self}: {error.Message}";
-        var failure = new TaskFailure(step.Kind!, step.Id, step.Subject, message, store.Time.GetUtcNow())
+        var failure = new TaskFailure(step.Kind, step.Id, step.Subject, message, store.Time.GetUtcNow())
         {
-            IsLasting = error is TaskAbandonedException,
+            IsLasting = error is TaskAbandonedException or ObjectStoreException { Fault: not ObjectFault.Unavailable },
         };
-        var key = TableStore.KeyOf(Failures, $"{failure.Kind} {failure.Id}");
-        var found = await store.Read(key);
-        if (found is not null && StoredJson.Decode<TaskFailure>(found) is var earlier)
+        var found = await store.Read(KeyOf(step));
+        if (found is not null)
         {
+            var earlier = StoredJson.Decode<TaskFailure>(found);
             if ((failure.At - earlier.At).Duration() < RecordEvery && !failure.IsLasting) return;
             failure = failure with { Since = earlier.Since, IsLasting = true };
         }
 
-        await store.CompareAndSet(key, found?.Context ?? default, StoredJson.Encode(failure), FailureLifetime);
+        // The next attempt may take as long to fail.
+        var lifetime = FailureLifetime + TimeSpan.FromMinutes(2 * (long)duration.TotalMinutes);
+        await store.CompareAndSet(KeyOf(step), found?.Context ?? default, StoredJson.Encode(failure), lifetime);
     }
+
+    private static Key KeyOf(JobStep step) => TableStore.KeyOf(Failures, $"{step.Kind} {step.Id}");
 
     private static async Task<TaskSummary> Summarize(StoredTask task, TaskState state)
     {
@@ -116,12 +135,18 @@ internal sealed record TaskFailure(string Kind, string Id, string Table, string 
 
     /// <summary>Whether the task has kept failing, or has been abandoned.</summary>
     public bool IsLasting { get; init; }
+
+    /// <summary>Returns whether a restart of a node or of the storage can cause an error.</summary>
+    public static bool IsTransient(Exception error) =>
+        error is ApiException or ObjectStoreException { Fault: ObjectFault.Unavailable };
 }
 
 /// <summary>The names of the sweep's tasks in the status and the metrics.</summary>
 internal static class TaskKinds
 {
     public const string Backfill = "backfill", Check = "check", Purge = "purge", Expiry = "expiry", History = "history";
+    public const string Replication = "replication", OffsiteChanges = "offsite-changes", OffsiteBases = "offsite-bases";
+    public const string OffsiteVerification = "offsite-verification", OffsiteRestore = "offsite-restore";
 
     public static string OfCopy(TableDefinition target) => target.Archived is null ? "restore" : "backup";
 }

@@ -65,6 +65,12 @@ internal sealed class DirectoryStore(string root, string keyPrefix = "") : IObje
         }
     }
 
+    public async IAsyncEnumerable<string> ListDirectories([EnumeratorCancellation] CancellationToken cancel)
+    {
+        foreach (var entry in await Run(() => EntriesOf("", ""), cancel))
+            if (entry.Key is [.. var name, '/']) yield return name;
+    }
+
     public Task Delete(string key, CancellationToken cancel) => Run(
         () =>
         {

@@ -22,14 +22,20 @@ internal interface IObjectStore
     /// <summary>The location, for messages.</summary>
     string Location { get; }
 
+    /// <summary>The clock for the pauses between retries.</summary>
+    TimeProvider Time => TimeProvider.System;
+
     /// <summary>Creates or replaces an object, atomically and durably.</summary>
     Task Put(string key, ReadOnlyMemory<byte> content, CancellationToken cancel);
 
     /// <summary>Returns an object's content, or null if there is no such object.</summary>
     Task<byte[]?> Get(string key, CancellationToken cancel);
 
-    /// <summary>Returns the objects whose keys start with a string, sorted by key.</summary>
+    /// <summary>Returns the objects whose keys start with a string, in any order.</summary>
     IAsyncEnumerable<StoredObject> List(string prefix, CancellationToken cancel);
+
+    /// <summary>Returns the distinct first segments of the keys that have several, in any order.</summary>
+    IAsyncEnumerable<string> ListDirectories(CancellationToken cancel);
 
     /// <summary>Deletes an object if it exists.</summary>
     Task Delete(string key, CancellationToken cancel);

@@ -22,6 +22,9 @@ internal enum ObjectFault
 
     /// <summary>The request is invalid for another reason.</summary>
     Rejected,
+
+    /// <summary>The object is in an archive storage class, from which it cannot be read.</summary>
+    Archived,
 }
 
 /// <summary>A failure of an <see cref="IObjectStore"/>. The message names the cause and the setting to check.</summary>

@@ -9,6 +9,13 @@ namespace Dynamo.DynamoDb;
 /// <summary>The SDK's client for the configured S3 server, with timeouts and error messages. Thread-safe.</summary>
 internal sealed class S3Connection : IDisposable
 {
+    // A retry can succeed, although these have a status below 500.
+    private static readonly string[] TransientCodes =
+    [
+        "BadDigest", "ConditionalRequestConflict", "ExpiredToken", "IncompleteBody", "OperationAborted",
+        "RequestTimeout", "TokenRefreshRequired",
+    ];
+
     private readonly S3Settings _settings;
     private readonly TimeProvider _time;
     private readonly HttpClient _http;
@@ -21,7 +28,8 @@ internal sealed class S3Connection : IDisposable
         var sockets = new SocketsHttpHandler
         {
             AllowAutoRedirect = false,
-            UseProxy = false,
+            UseProxy = settings.Proxy is not null,
+            Proxy = settings.Proxy is null ? null : new WebProxy(settings.Proxy),
             PooledConnectionLifetime = TimeSpan.FromMinutes(5),
             ConnectTimeout = S3IdleTimeout.Limit,
             SslOptions = { CertificateChainPolicy = TrustedAuthorities.PolicyOf(settings.Authorities) },
@@ -101,12 +109,14 @@ internal sealed class S3Connection : IDisposable
                 $"{Server} rejects the secret of {key}. {Check("access-key.secret", "access-key.secret-file")}"),
             AmazonS3Exception { ErrorCode: "AuthorizationHeaderMalformed" or "InvalidRegion" } =>
                 (ObjectFault.Rejected, $"{error.Message} {Check("region")}"),
+            AmazonS3Exception { ErrorCode: "InvalidObjectState" } =>
+                (ObjectFault.Archived, "It is in an archive storage class. Restore it in the storage first."),
+            AmazonS3Exception { ErrorCode: var code } when TransientCodes.Contains(code) =>
+                (ObjectFault.Unavailable, $"{Server} has responded with {code}: {error.Message}"),
             AmazonS3Exception { StatusCode: HttpStatusCode.Forbidden or HttpStatusCode.Unauthorized } =>
                 (ObjectFault.AccessDenied, $"{Server} denies the request of {key}: {error.Message}"),
-            AmazonServiceException { StatusCode: >= HttpStatusCode.BadRequest and var status } response => (
-                (int)status is 408 or 429 or (>= 500 and not 501) || response.ErrorCode is "RequestTimeout"
-                    ? ObjectFault.Unavailable
-                    : ObjectFault.Rejected,
+            AmazonServiceException { StatusCode: >= HttpStatusCode.BadRequest and var status } => (
+                (int)status is 408 or 429 or (>= 500 and not 501) ? ObjectFault.Unavailable : ObjectFault.Rejected,
                 $"{Server} has responded with status {(int)status}: {error.Message}"),
             HttpRequestException { InnerException: AuthenticationException tls } => (ObjectFault.Certificate,
                 $"TLS with {Server} has failed. It must serve HTTPS with a trusted certificate for this host name. "

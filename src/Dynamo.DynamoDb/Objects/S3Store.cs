@@ -59,12 +59,25 @@ internal sealed class S3Store(S3Connection connection, ObjectLocation location, 
         return content?.Length == count ? content : throw ObjectStoreException.Changed(this, listed.Key);
     }
 
-    public async IAsyncEnumerable<StoredObject> List(string prefix, [EnumeratorCancellation] CancellationToken cancel)
+    // Consoles create an empty object for each folder.
+    public IAsyncEnumerable<StoredObject> List(string prefix, CancellationToken cancel) =>
+        Pages(prefix, delimiter: null, cancel).SelectMany(static page => page.S3Objects ?? [])
+            .Where(static entry => !entry.Key.EndsWith('/')).Select(entry => new StoredObject(
+                entry.Key[location.KeyOf("").Length..], entry.Size ?? 0, entry.ETag,
+                entry.LastModified?.ToUniversalTime() ?? DateTime.UnixEpoch));
+
+    public IAsyncEnumerable<string> ListDirectories(CancellationToken cancel) =>
+        Pages("", "/", cancel).SelectMany(static page => page.CommonPrefixes ?? [])
+            .Select(prefix => prefix[location.KeyOf("").Length..].TrimEnd('/'));
+
+    private async IAsyncEnumerable<ListObjectsV2Response> Pages(
+        string prefix, string? delimiter, [EnumeratorCancellation] CancellationToken cancel)
     {
         var request = new ListObjectsV2Request
         {
             BucketName = location.Bucket,
             Prefix = location.KeyOf(ObjectStoreException.RequirePrefix(prefix)),
+            Delimiter = delimiter,
             ExpectedBucketOwner = headers.BucketOwner,
         };
         do
@@ -76,13 +89,7 @@ internal sealed class S3Store(S3Connection connection, ObjectLocation location, 
             if (page.Name is null || page is { IsTruncated: true, NextContinuationToken: null or "" })
                 throw connection.NotS3();
 
-            // Consoles create an empty object for each folder.
-            foreach (var entry in (page.S3Objects ?? []).Where(static entry => !entry.Key.EndsWith('/')))
-            {
-                yield return new StoredObject(
-                    entry.Key[location.KeyOf("").Length..], entry.Size ?? 0, entry.ETag,
-                    entry.LastModified?.ToUniversalTime() ?? DateTime.UnixEpoch);
-            }
+            yield return page;
 
             request.ContinuationToken = page.IsTruncated == true ? page.NextContinuationToken : null;
         }

@@ -1,44 +1,26 @@
 using System.Collections.Concurrent;
-using System.Text;
 
 namespace Dynamo.DynamoDb;
 
 /// <summary>One attempt to upload and commit the changes of all tables since the previous round.</summary>
 internal sealed class ArchiveRound(
-    DynamoDbService service, TableStore store, OffsiteState state, Timeline timeline, CancellationToken cancel)
+    DynamoDbService service, OffsiteState state, Timeline timeline, CancellationToken cancel)
 {
-    private readonly long _round = (state.Commit?.Round ?? 0) + 1;
-    private readonly List<ChangePack> _packs = [];
-    private RowPack _pack = new();
-    private Dictionary<string, long> _pages = [];
+    private readonly long _round = state.NextRound();
     private DateTimeOffset _time;
 
     private OffsiteBackups Offsite => service.Offsite;
 
-    /// <summary>Runs a round, and stores its error for the status.</summary>
-    public static async Task Run(DynamoDbService service, TableStore store, CancellationToken cancel)
-    {
-        if (await service.Offsite.ReadState() is not { } state) return;
-        try
-        {
-            var timeline = await service.Offsite.OpenOwn(state, cancel);
-            if (service.Offsite.ReadKeys() is { } keys) await timeline.AddKey(keys);
-            await new ArchiveRound(service, store, state, timeline, cancel).Archive();
-        }
-        catch (IOException error)
-        {
-            await state.Change(store, old => old with { Error = $"{service.Node.Self}: {error.Message}" });
-            throw;
-        }
-    }
+    private TableStore Store => service.Store;
 
-    private async Task Archive()
+    /// <summary>Returns the committed round.</summary>
+    public async Task<OffsiteRound> Run()
     {
         var previous = await Offsite.ReadRound(state, timeline);
         var known = previous?.Tables ?? [];
 
         // These scans have ended before any drain begins, so they have seen no change that a restore skips.
-        var scans = await BaseScan.List(store);
+        var scans = await BaseScan.List(Store);
         _time = TableLog.TimeOf(await Offsite.ReadClock());
 
         // A deleted table is read once more, for the rest of the transactions in the previous cut.
@@ -48,19 +30,20 @@ internal sealed class ArchiveRound(
         await TableStore.ForEach(
             listed, async table => drained[table.Id] = await Drain(table), cancel);
 
+        var changes = new ChangeUpload(service, state, timeline, previous?.Name, cancel);
+        await changes.Resume(listed);
         var (tables, continued) = (new Dictionary<string, OffsiteTable>(), new HashSet<string>());
         foreach (var table in listed)
         {
-            var entry = new OffsiteTable(table.Name, Encoding.UTF8.GetString(TableCodec.Encode(table).Body.Span));
+            var entry = OffsiteTable.Of(table);
             if (drained[table.Id] is { } extent)
             {
-                var history = table.History!;
                 long[] ends = [.. extent.Ends.Select(static end => end.Page)];
-                entry = entry with { Log = $"{history.Log} {history.Epoch}", Ends = ends };
-                var old = known.GetValueOrDefault(table.Id) ?? (history.Offsite!.FromCreation
+                entry = entry with { Log = OffsiteTable.LogOf(table), Ends = ends };
+                var old = known.GetValueOrDefault(table.Id) ?? (table.History!.Offsite!.FromCreation
                     ? entry with { Ends = new long[ends.Length], Base = new OffsiteBase(_round - 1, Pages: 0) }
                     : null);
-                if (old?.Log == entry.Log && await TryUpload(table, old.Ends, ends))
+                if (old?.Log == entry.Log && await changes.TryAdd(table, old.Ends, ends))
                 {
                     continued.Add(table.Id);
                     entry = Continue(old, entry, scans.Find(scan => scan.IsFor(timeline.Id, table.Id, old.NextBase)));
@@ -73,13 +56,15 @@ internal sealed class ArchiveRound(
             if (IsLive(table)) tables[table.Id] = entry;
         }
 
-        await EndPack();
+        var packs = await changes.Complete();
         var isClosed = known.All(table => table.Value.Base is null || continued.Contains(table.Key));
         if (!isClosed) service.Warn("Changes were trimmed before their off-site upload. Their tables get new bases.");
-        await Commit(await UploadManifest(previous, tables), isClosed ? previous : null);
+        var round = await UploadManifest(previous, tables, packs);
+        await Commit(round, isClosed ? previous : null);
+        return round;
     }
 
-    private static bool IsLive(TableDefinition table) =>
+    public static bool IsLive(TableDefinition table) =>
         table is { IsServing: true, Archived: null, IsIncompleteReplica: false };
 
     // Returns null unless the table's capture is complete.
@@ -88,7 +73,7 @@ internal sealed class ArchiveRound(
         if (table.History?.Offsite?.Timeline == timeline.Id && table.History.Generation == state.Generation)
         {
             return table.History.CompleteAt is null ? null
-                : await Offsite.Retry(new TableLog(store, table).Drain, cancel);
+                : await service.Jobs.Retry(new TableLog(Store, table).Drain, cancel);
         }
 
         if (!IsLive(table)) return null;
@@ -97,36 +82,6 @@ internal sealed class ArchiveRound(
             : current with { History = current.History with { Offsite = new(timeline.Id, FromCreation: false) } });
         service.Jobs.Wake();
         return null;
-    }
-
-    // Returns false if a page has been trimmed.
-    private async Task<bool> TryUpload(TableDefinition table, long[] starts, long[] ends)
-    {
-        var log = new TableLog(store, table);
-        for (var shard = 0; shard < ends.Length; shard++)
-        {
-            for (var next = starts[shard]; next != ends[shard];)
-            {
-                if (next > ends[shard]) return false;
-                var slice = await Offsite.Retry(() => log.Read(shard, next, ends[shard] - next), cancel);
-                if (slice.Pages.IsEmpty) return false;
-                foreach (var (name, change) in slice.Pages.SelectMany(static page => page.Entries))
-                    _pack.Add(table.Id, name.Span, change.New, change);
-                next += slice.Pages.Length;
-                _pages[table.Id] = _pages.GetValueOrDefault(table.Id) + slice.Pages.Length;
-                if (_pack.IsFull(store.Limits)) await EndPack();
-            }
-        }
-
-        return true;
-    }
-
-    private async Task EndPack()
-    {
-        if (_pages.Count == 0) return;
-        _packs.Add(new ChangePack(await Put("changes", _pack.Content), _pages));
-        _pack = new RowPack();
-        _pages = [];
     }
 
     private OffsiteTable Continue(OffsiteTable old, OffsiteTable entry, BaseScan? scan)
@@ -146,13 +101,21 @@ internal sealed class ArchiveRound(
         || (_time - current.ChangedAt)?.Duration() >= Offsite.Settings.BaseEvery;
 
     // A new snapshot is stored once the differences from the last have cost several times as much.
-    private async Task<OffsiteRound> UploadManifest(OffsiteRound? previous, Dictionary<string, OffsiteTable> tables)
+    private async Task<OffsiteRound> UploadManifest(
+        OffsiteRound? previous, Dictionary<string, OffsiteTable> tables, ChangePack[] packs)
     {
         var (known, last) = (previous?.Tables ?? [], previous?.Manifest);
         var changed = new Dictionary<string, OffsiteTable?>(last?.Changed ?? []);
         foreach (var id in tables.Keys.Union(known.Keys))
-            if (tables.GetValueOrDefault(id) is var table && table != known.GetValueOrDefault(id)) changed[id] = table;
-        var manifest = new OffsiteManifest(_round, _time, previous?.Name, [.. _packs]);
+        {
+            var table = tables.GetValueOrDefault(id);
+            if (table != known.GetValueOrDefault(id)) changed[id] = table;
+        }
+
+        var manifest = new OffsiteManifest(_round, _time, previous?.Name, packs)
+        {
+            Cluster = Offsite.IsExtended ? $"{service.Node.Founding.ClusterId} in {service.Region.Name}" : null,
+        };
         var cost = changed.Count + (last?.ChangedInAll ?? 0);
         manifest = cost > 4 * tables.Count || state.Damage is not null
             ? manifest with { Snapshot = await Put("tables", TableCodec.Serialize(tables)) }
@@ -163,17 +126,21 @@ internal sealed class ArchiveRound(
 
     private async Task Commit(OffsiteRound round, OffsiteRound? point)
     {
+        Invariant.Holds(point is null || point.Manifest.Round == _round - 1, "A commit completes the previous round.");
+        Invariant.Holds(
+            round.Tables.Values.All(table => table.Base is not { } used || used.Round < _round),
+            "A base serves only rounds after the one that has requested it.");
         var kind = point is null ? PointKind.None : point.Unprotected() is [] ? PointKind.Complete : PointKind.Partial;
         var wantsBases = round.Tables.Values.Any(static table => table.NextBase is not null);
         var commit = new OffsiteCommit(_round, point?.Manifest.Time ?? _time, kind, round.Name.Split('-')[^1]);
 
         // A copy of the cluster may have committed meanwhile, or a loss may have changed what was read.
-        await Offsite.Retry(() => Offsite.OpenOwn(state, cancel), cancel);
-        await state.Change(store, current => current.Commit == state.Commit
-            ? current with { Commit = commit, ArchivedUntil = _time, WantsBases = wantsBases }
+        await service.Jobs.Retry(() => Offsite.OpenOwn(state, cancel), cancel);
+        await state.Change(Store, current => current.Commit == state.Commit
+            ? current with { Commit = commit, ArchivedUntil = _time, WantsBases = wantsBases, Checkpoint = null }
             : throw new TaskSupersededException());
         await timeline.PutCommit(commit);
-        await state.Change(store, current => current.Commit != commit ? current : current with
+        await state.Change(Store, current => current.Commit != commit ? current : current with
         {
             Error = null,
             Addresses = Offsite.Addresses,
@@ -184,5 +151,5 @@ internal sealed class ArchiveRound(
     }
 
     private Task<string> Put(string kind, ReadOnlyMemory<byte> content) =>
-        Offsite.Retry(() => timeline.Put(Timeline.GroupOf(_round, kind), content), cancel);
+        service.Jobs.Retry(() => timeline.Put(Timeline.GroupOf(_round, kind), content), cancel);
 }

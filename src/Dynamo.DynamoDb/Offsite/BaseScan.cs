@@ -23,30 +23,40 @@ internal sealed record BaseScan(string TimelineId, string Table, long Round)
     public static async Task<List<BaseScan>> List(TableStore store) => (await store.List(Scans))
         .ConvertAll(static row => StoredJson.Decode<BaseScan>(row.Found) with { Context = row.Found.Context });
 
-    /// <summary>Uploads the requested bases. They take turns, so that a large table holds up no other.</summary>
-    public static async Task Run(DynamoDbService service, TableStore store, CancellationToken cancel)
+    /// <summary>Uploads an object of each requested base, and returns false if there was none.</summary>
+    /// <remarks>The bases take turns, so that a large or failing one holds up no other.</remarks>
+    public static async Task<bool> Run(DynamoDbService service, CancellationToken cancel)
     {
-        var offsite = service.Offsite;
-        while (offsite.Leads)
+        // The scans are read first, or a newer one could be taken for obsolete.
+        var (offsite, store) = (service.Offsite, service.Store);
+        var stored = await List(store);
+        if (await offsite.ReadState() is not { Error: null } state || (stored is [] && !state.WantsBases)) return false;
+        var timeline = await offsite.OpenOwn(state, cancel);
+        if (await offsite.ReadRound(state, timeline) is not { } round) return false;
+        List<BaseScan> wanted =
+        [
+            .. from table in round.Tables
+               where table.Value.NextBase is not null
+               select stored.Find(scan => scan.IsFor(state.Timeline, table.Key, table.Value.NextBase))
+                   ?? new BaseScan(state.Timeline, table.Key, table.Value.NextBase!.Round),
+        ];
+        await store.Change(stored.Except(wanted), old => store.CompareAndSet(old.Key, old.Context, null), cancel);
+        wanted.RemoveAll(static scan => scan.After is null);
+        ObjectStoreException? failure = null;
+        foreach (var scan in wanted)
         {
-            // The scans are read first, or a newer one could be taken for obsolete.
-            var stored = await List(store);
-            if (await offsite.ReadState() is not { Error: null } state
-                || (stored is [] && !state.WantsBases)) return;
-            var timeline = await offsite.OpenOwn(state, cancel);
-            if (await offsite.ReadRound(state, timeline) is not { } round) return;
-            List<BaseScan> wanted =
-            [
-                .. from table in round.Tables
-                   where table.Value.NextBase is not null
-                   select stored.Find(scan => scan.IsFor(state.Timeline, table.Key, table.Value.NextBase))
-                       ?? new BaseScan(state.Timeline, table.Key, table.Value.NextBase!.Round),
-            ];
-            await store.Change(stored.Except(wanted), old => store.CompareAndSet(old.Key, old.Context, null), cancel);
-            wanted.RemoveAll(static scan => scan.After is null);
-            if (wanted.Count == 0) return;
-            foreach (var scan in wanted) await scan.UploadObject(service, store, timeline, cancel);
+            Invariant.Holds(scan.Round <= round.Manifest.Round, "A scan begins after its round has committed.");
+            try
+            {
+                await scan.UploadObject(service, store, timeline, cancel);
+            }
+            catch (ObjectStoreException error) when (error.Fault != ObjectFault.Unavailable)
+            {
+                failure ??= new(error.Fault, $"The base of {round.Tables[scan.Table].Name} fails. {error.Message}");
+            }
         }
+
+        return failure is null ? wanted.Count > 0 : throw failure;
     }
 
     public bool IsFor(string timeline, string table, OffsiteBase? requested) =>
@@ -59,7 +69,7 @@ internal sealed record BaseScan(string TimelineId, string Table, long Round)
         ScanCursor? next = new ScanCursor(new PartitionId(Partition), After);
         while (next is { } from && !pack.IsFull(store.Limits))
         {
-            var page = await service.Offsite
+            var page = await service.Jobs
                 .Retry(() => store.Scan(TableType.BucketOf(Table), from, abortsUncaptured: true), cancel);
             foreach (var (key, found) in page.Items) pack.Add(Table, key.Name, found.Siblings[0].Value);
             next = page.Next;

@@ -8,10 +8,12 @@ internal sealed class OffsiteBackups(DynamoDbService service)
     /// <summary>The protocol level that introduced off-site backups.</summary>
     public const int Level = 10;
 
+    /// <summary>The level of second copies, checkpoints, skipped rounds and restores of some of the tables.</summary>
+    public const int ExtendedLevel = 11;
+
     private const long MinFreeBytes = 1L << 30;
     private const string StartAgain = "Start a new timeline with 'dynamo offsite start'.";
     private static readonly TimeSpan MaxBacklog = TimeSpan.FromHours(24), MinBacklog = TimeSpan.FromMinutes(2);
-    private static readonly TimeSpan RetryFor = TimeSpan.FromSeconds(15), RetryDelay = TimeSpan.FromMilliseconds(500);
 
     public bool IsConfigured => service.Objects.Offsite is not null;
 
@@ -20,10 +22,7 @@ internal sealed class OffsiteBackups(DynamoDbService service)
 
     public IObjectStore Storage => service.Objects.Open(Settings.Location);
 
-    /// <summary>Whether this node runs the jobs. Two nodes that both do only waste work.</summary>
-    public bool Leads => IsConfigured && service.Node.View()?.FormatLevel >= Level
-        && service.Node.BucketTypes.GetValueOrDefault(TableType.Name) is { IsActive: true }
-        && PartWorkers.RankOf(service.Node, service.Node.Ring.PartitionOf(OffsiteState.Key)) == 0;
+    public bool IsExtended => service.Node.View()?.FormatLevel >= ExtendedLevel;
 
     public string[] Addresses => (service.Node as IInternalNodePort)?.Addresses ?? [];
 
@@ -31,7 +30,12 @@ internal sealed class OffsiteBackups(DynamoDbService service)
 
     public KeyFile? ReadKeys() => KeyFile.Read(Settings.KeyFile);
 
-    public Task<Timeline> Open(string id, CancellationToken cancel) => Timeline.Open(Storage, id, ReadKeys(), cancel);
+    public async Task<Timeline> Open(string id, CancellationToken cancel)
+    {
+        var timeline = await Timeline.Open(Storage, id, ReadKeys(), cancel);
+        timeline.KeepsCopies = IsExtended;
+        return timeline;
+    }
 
     /// <summary>Returns the state of the running timeline, or null.</summary>
     public async Task<OffsiteState?> ReadState() =>
@@ -108,26 +112,9 @@ internal sealed class OffsiteBackups(DynamoDbService service)
         if (table.History?.Offsite is not { } mark || await ReadState() is not { } state
             || (state.Timeline, state.Generation) != (mark.Timeline, table.History.Generation)) return null;
         var limit = service.FreeDiskBytes() < MinFreeBytes ? MinBacklog : MaxBacklog;
-        var age = now - state.ArchivedUntil + MinBacklog is var needed && needed < limit ? needed : limit;
+        var needed = now - state.ArchivedUntil + MinBacklog;
+        var age = needed < limit ? needed : limit;
         return table.Archived?.CreatedAt < now - age ? null : age;
-    }
-
-    /// <summary>Repeats a request for a while, so that a brief fault does not make a long step begin again.</summary>
-    public async Task<T> Retry<T>(Func<Task<T>> request, CancellationToken cancel)
-    {
-        for (long? failedAt = null; ;)
-        {
-            cancel.ThrowIfCancellationRequested();
-            try
-            {
-                return await request();
-            }
-            catch (Exception error) when (error is ApiException or ObjectStoreException
-                && service.Time.GetElapsedTime(failedAt ??= service.Time.GetTimestamp()) < RetryFor)
-            {
-                await Task.Delay(RetryDelay, service.Time, cancel);
-            }
-        }
     }
 }
 

@@ -25,13 +25,15 @@ internal sealed record OffsiteImage(DateTimeOffset Time, string Index)
         var indexes = await timeline.List(Indexes).ToHashSetAsync();
         var whole = images.FindAll(image => indexes.Contains(image.Index));
         var first = whole.FindLast(image => whole[^1].Time - image.Time >= retention);
-        var names = timeline.List(Receipts).Concat(timeline.List(Indexes)).Concat(timeline.List(Chunks));
-        await foreach (var name in names)
-        {
-            var time = TimeOf(name);
-            if (time < first?.Time || (now - time > MaxUploadTime && !images.Exists(image => image.Time == time)))
-                await timeline.Delete(name);
-        }
+        await Delete(timeline, time =>
+            time < first?.Time || (now - time > MaxUploadTime && !images.Exists(image => image.Time == time)));
+    }
+
+    /// <summary>Deletes the images and unfinished uploads of some times.</summary>
+    public static async Task Delete(Timeline timeline, Func<DateTimeOffset, bool> selects)
+    {
+        await foreach (var name in timeline.List(Receipts).Concat(timeline.List(Indexes)).Concat(timeline.List(Chunks)))
+            if (TimeOf(name) is { } time && selects(time)) await timeline.Delete(name);
     }
 
     /// <summary>Records that the index exists. Otherwise, its loss would look like an unfinished upload.</summary>

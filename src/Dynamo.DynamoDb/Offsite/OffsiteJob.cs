@@ -1,9 +1,14 @@
 namespace Dynamo.DynamoDb;
 
 /// <summary>A job of off-site backups, which one node repeats at a fraction of the interval between rounds.</summary>
+/// <param name="service">The node's services.</param>
+/// <param name="kind">The <see cref="JobStep.Kind"/>.</param>
+/// <param name="activity">The start of its log messages.</param>
+/// <param name="rounds">The fraction.</param>
+/// <param name="run">Takes a step, and returns whether the next is due at once.</param>
 internal sealed class OffsiteJob(
-    DynamoDbService service, string activity, double rounds,
-    Func<DynamoDbService, TableStore, CancellationToken, Task> run) : Job(activity, slots: 1)
+    DynamoDbService service, string kind, string activity, double rounds, Func<CancellationToken, Task<bool>> run)
+    : Job(activity, slots: 1)
 {
     public override TimeSpan? RetryAfter => Interval / 2;
 
@@ -11,21 +16,35 @@ internal sealed class OffsiteJob(
 
     public static Job[] All(DynamoDbService service) => !service.Offsite.IsConfigured ? [] :
     [
-        new OffsiteJob(service, "Uploading changes to", 1, ArchiveRound.Run),
-        new OffsiteJob(service, "Uploading bases to", 0.5, BaseScan.Run),
-        new OffsiteJob(service, "Verifying and expiring the backups in", 2, OffsiteRetention.Run),
-        new OffsiteJob(service, "Restoring from", 0.25, OffsiteRestore.Run),
+        new OffsiteJob(service, TaskKinds.OffsiteChanges, "Uploading changes to", 1, Once(new Archiver(service).Run)),
+        new OffsiteJob(
+            service, TaskKinds.OffsiteBases, "Uploading bases to", 0.5, cancel => BaseScan.Run(service, cancel)),
+        new OffsiteJob(
+            service, TaskKinds.OffsiteVerification, "Verifying and expiring the backups in", 2,
+            Once(cancel => OffsiteRetention.Run(service, cancel))),
+        new OffsiteJob(
+            service, TaskKinds.OffsiteRestore, "Restoring from", 0.25, cancel => OffsiteRestore.Run(service, cancel)),
     ];
 
-    public override ValueTask<IEnumerable<JobStep>?> Due(JobPoll poll) =>
-        new([new JobStep(Kind: null, "offsite", $"{service.Offsite.Settings.Location}", () => Step(poll.Cancel))]);
-
-    // Polls become rare with many tables, so each step checks whether its node has taken over.
-    private async Task<TimeSpan> Step(CancellationToken cancel)
+    public override ValueTask<IEnumerable<JobStep>?> Due(JobPoll poll)
     {
-        if (!service.Offsite.Leads) return Interval / 4;
+        var step = new JobStep(kind, "offsite", $"{service.Offsite.Settings.Location}", () => Step(poll.Cancel));
+        return new([step with { Owners = new WorkOwners(OffsiteState.Key) }]);
+    }
+
+    private static Func<CancellationToken, Task<bool>> Once(Func<CancellationToken, Task> step) => async cancel =>
+    {
+        await step(cancel);
+        return false;
+    };
+
+    private async Task<StepPause> Step(CancellationToken cancel)
+    {
+        var isReady = service.Node.View()?.FormatLevel >= OffsiteBackups.Level
+            && service.Node.BucketTypes.GetValueOrDefault(TableType.Name) is { IsActive: true };
+        if (!isReady) return Interval / 4;
         var startedAt = service.Time.GetTimestamp();
-        await run(service, service.Store, cancel);
+        if (await run(cancel)) return TimeSpan.Zero;
         return Interval * Math.Max(0.1, 1 - (service.Time.GetElapsedTime(startedAt) / Interval));
     }
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using System.Text.Json.Serialization;
 
 namespace Dynamo.DynamoDb;
 
@@ -18,6 +19,10 @@ internal sealed record OffsiteManifest(long Round, DateTimeOffset Time, string? 
 
     /// <summary>The size of <see cref="Changed"/>, summed over all manifests since the snapshot.</summary>
     public int ChangedInAll { get; init; }
+
+    /// <summary>The id and region of the cluster, for operators; from level 11.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public string? Cluster { get; init; }
 }
 
 /// <summary>An object with changes, and the number of log pages that it has of each table, by id.</summary>
@@ -39,6 +44,11 @@ internal sealed record OffsiteTable(string Name, string Definition)
 
     /// <summary>The base that is being uploaded, or null.</summary>
     public OffsiteBase? NextBase { get; init; }
+
+    public static OffsiteTable Of(TableDefinition table) =>
+        new(table.Name, Encoding.UTF8.GetString(TableCodec.Encode(table).Body.Span));
+
+    public static string LogOf(TableDefinition table) => $"{table.History?.Log} {table.History?.Epoch}";
 
     public IEnumerable<OffsiteBase> Bases() => new[] { Base, NextBase }.OfType<OffsiteBase>();
 
@@ -80,6 +90,11 @@ internal sealed record OffsiteRound(string Name, OffsiteManifest Manifest, Dicti
 
         return new OffsiteRound(name, manifest, tables);
     }
+
+    /// <summary>Returns whether no item, definition or base has changed since an earlier round.</summary>
+    public bool HasSameTablesAs(OffsiteRound earlier) => Tables.Count == earlier.Tables.Count && Tables.All(table =>
+        earlier.Tables.TryGetValue(table.Key, out var old) && old.Ends.SequenceEqual(table.Value.Ends)
+        && old with { Ends = table.Value.Ends } == table.Value);
 
     public string[] Unprotected() => [.. from table in Tables.Values where table.Base is null select table.Name];
 }

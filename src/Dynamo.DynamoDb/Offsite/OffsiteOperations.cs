@@ -14,6 +14,7 @@ internal sealed class OffsiteOperations(ApiCall call)
         Of("StopOffsite", Right.Administer, static on => on.Stop()),
         Of("RecordOffsiteImage", Right.Administer, static on => on.RecordImage()),
         Of("RestoreOffsite", Right.Administer, static on => on.Restore()),
+        Of("RestoreOffsiteTables", Right.Administer, static on => on.Restore()),
         Of("DescribeOffsiteRestore", Right.Read, static on => on.DescribeRestore()),
     ];
 
@@ -56,6 +57,10 @@ internal sealed class OffsiteOperations(ApiCall call)
         var state = await RequireState();
         var timeline = await Offsite.OpenOwn(state, default);
         if (Offsite.ReadKeys() is { } keys) await timeline.AddKey(keys);
+
+        // The caller may wait until a later status covers this one.
+        if (Offsite.IsExtended)
+            state = await state.Change(Store, static old => old with { WantedRound = old.NextRound() + 2 });
         return state.Summarize(TableLog.TimeOf(await Offsite.ReadClock()));
     }
 
@@ -134,21 +139,26 @@ internal sealed class OffsiteOperations(ApiCall call)
             As = call.Request.Name("TargetTableName"),
         };
         call.Request.ThrowIfInvalid();
-        if (request is { As: not null, Table: null }) throw new OffsiteException("--as needs --table.");
+        if (request is { As: not null, Table: null }) throw new OffsiteException("--as needs exactly one --table.");
         if (ObjectLocation.Parse(request.From) != Offsite.Settings.Location)
             throw new OffsiteException(
                 $"Nodes restore only from dynamo.offsite.location, {Offsite.Settings.Location}.");
         await Prepare();
+        const string Requirement = "Restore one --table at a time: several, and --skip-damaged, cannot be used until "
+            + "every member runs version 0.9.0 or later";
+        var tooOld = call.Node.View()?.Rings?.RequireLevel(OffsiteBackups.ExtendedLevel, Requirement);
+        if (request.IsExtended() && tooOld is not null) throw new OffsiteException(tooOld.Message);
         var found = await Store.Read(OffsiteRestoreState.Key);
-        if (found is not null && StoredJson.Decode<OffsiteRestoreState>(found) is var last
-            && (!last.HasEnded() || last.Request.Id == request.Id))
+        var last = found is null ? null : StoredJson.Decode<OffsiteRestoreState>(found);
+        if (last is not null && (!last.HasEnded() || last.Request.Id == request.Id))
         {
-            return last.Request with { Id = request.Id } == request ? last : throw new OffsiteException(
+            return last.Request.HasSameOptionsAs(request) ? last : throw new OffsiteException(
                 "Another restore is running. Wait for it, or cancel it by deleting one of its tables.");
         }
 
         var state = await Plan(request);
-        _ = await Store.CompareAndSet(OffsiteRestoreState.Key, found?.Context ?? default, StoredJson.Encode(state))
+        var stored = Offsite.IsExtended ? state : state with { DisabledTtl = null };
+        _ = await Store.CompareAndSet(OffsiteRestoreState.Key, found?.Context ?? default, StoredJson.Encode(stored))
             ?? throw new TaskSupersededException();
         call.Service.Jobs.Wake();
         return state;
@@ -166,20 +176,23 @@ internal sealed class OffsiteOperations(ApiCall call)
         if (request.Time != commit.Time && await timeline.FindLostCommit(commit.Round + 1) is { } lost)
             throw new OffsiteException(
                 $"{lost} To restore the one before, use --time {OffsiteCommit.Show(commit.Time)}.");
-        var state = new OffsiteRestoreState(request, id, commit, (await Offsite.ReadClock()).Generation);
+        var state = new OffsiteRestoreState(request, id, commit, (await Offsite.ReadClock()).Generation)
+        {
+            KeepsLineage = Offsite.IsExtended,
+        };
         OffsiteRound round;
         try
         {
             round = (await OffsitePoint.Read(timeline, commit)).Round;
         }
-        catch (DamagedObjectException)
+        catch (DamagedObjectException damage)
         {
-            // The job reports it, because the search for an intact restore point takes long.
-            return state;
+            throw new OffsiteException(
+                $"{damage.Message} It affects all tables. {OffsitePoint.AdviseEarlier(points, damage)}");
         }
 
         var (targets, subject) = (state.TargetsIn(round), $"The restore point {OffsiteCommit.Show(commit.Time)}");
-        var skipped = Array.FindAll(round.Unprotected(), name => (request.Table ?? name) == name);
+        var skipped = Array.FindAll(round.Unprotected(), request.Selects);
         if (skipped.Length > 0 && !request.SkipsUnprotected)
         {
             var complete = points.FindLast(point => point.Kind == PointKind.Complete && point.Round < commit.Round);
@@ -188,14 +201,19 @@ internal sealed class OffsiteOperations(ApiCall call)
                 + (complete is null ? "." : $", or use --time {OffsiteCommit.Show(complete.Time)}."));
         }
 
-        if (targets.Count == 0)
-            throw new OffsiteException($"{subject} has no table {request.Table ?? "to restore"}. Try another --time.");
+        var absent = request.Tables?.Except(round.Tables.Values.Select(static table => table.Name)).FirstOrDefault();
+        if (targets.Count == 0 || absent is not null)
+            throw new OffsiteException(
+                $"{subject} has no table {absent ?? request.Table ?? "to restore"}. Try another --time.");
+        Dictionary<string, string> disabled = [];
+        foreach (var (source, target) in targets.Where(static target => target.Value.TimeToLive is null))
+            if (round.Tables[source].Decode().TimeToLive is { } ttl) disabled[target.Name] = ttl.Attribute;
         var taken = (await call.Catalog.List()).Where(static table => !table.IsDeleting)
             .Select(static table => table.Name).Intersect(targets.Values.Select(static table => table.Name));
         return taken.FirstOrDefault() is { } existing
             ? throw new OffsiteException(
                 $"The table {existing} exists, perhaps from an earlier restore. Use --table with --as.")
-            : state with { Tables = targets.Count, Skipped = skipped };
+            : state with { Tables = targets.Count, Skipped = skipped, DisabledTtl = disabled };
     }
 
     private async Task Prepare()

@@ -10,6 +10,14 @@ internal sealed record OffsitePoint(OffsiteRound Round, OffsiteManifest Next)
             .Select(static round => round.First()).Where(static commit => commit.Kind != PointKind.None),
     ];
 
+    /// <summary>Returns the advice to use a restore point from before a damaged object. It downloads nothing.</summary>
+    public static string AdviseEarlier(List<OffsiteCommit> points, DamagedObjectException damage)
+    {
+        var earlier = points.FindLast(point => point.Round < damage.Round && point.Kind == PointKind.Complete);
+        return (earlier is null ? "" : $"With --time {OffsiteCommit.Show(earlier.Time)}, this object is not needed. ")
+            + "'dynamo offsite verify' finds the newest intact restore point of each table.";
+    }
+
     public static async Task<OffsitePoint> Read(Timeline timeline, OffsiteCommit commit)
     {
         await timeline.CheckCommit(commit);
@@ -20,23 +28,31 @@ internal sealed record OffsitePoint(OffsiteRound Round, OffsiteManifest Next)
     /// <summary>
     /// Returns the objects to replay over the bases of some tables, and checks that they have no gap.
     /// </summary>
-    public async Task<List<(long Round, string Name)>> ListChanges(Timeline timeline, IEnumerable<string> tableIds)
+    public async Task<List<RestoreStep>> ListChanges(Timeline timeline, IEnumerable<string> tableIds)
     {
         var bases = tableIds.ToDictionary(static id => id, id => Round.Tables[id].Base!);
         var missing = bases.Keys.ToDictionary(static id => id, id => Round.Tables[id].Ends.Sum() - bases[id].Pages);
         var first = bases.Values.Min(static found => found.ChangedIn) ?? Round.Manifest.Round;
-        Stack<(long, string)> packs = [];
+        Stack<RestoreStep> packs = [];
         for (var manifest = Round.Manifest; ;)
         {
             foreach (var pack in Enumerable.Reverse(manifest.Packs))
             {
                 var needed = pack.Pages.Where(of => bases.GetValueOrDefault(of.Key)?.Round < manifest.Round).ToList();
                 foreach (var (id, pages) in needed) missing[id] -= pages;
-                if (needed.Count > 0) packs.Push((manifest.Round, pack.Name));
+                if (needed.Count > 0) packs.Push(new(manifest.Round, pack.Name, needed.ConvertAll(of => of.Key)));
             }
 
             if (manifest.Round <= first || manifest.Previous is null) break;
-            manifest = await timeline.GetJson<OffsiteManifest>(manifest.Previous);
+            try
+            {
+                manifest = await timeline.GetJson<OffsiteManifest>(manifest.Previous);
+            }
+            catch (DamagedObjectException damage)
+            {
+                damage.TableIds = [.. bases.Keys.Where(id => bases[id].ChangedIn < manifest.Round)];
+                throw;
+            }
         }
 
         return missing.FirstOrDefault(static table => table.Value != 0).Key is { } broken
@@ -61,3 +77,9 @@ internal sealed record OffsitePoint(OffsiteRound Round, OffsiteManifest Next)
             new CapturedChange(default, row.Version, 0, null, null) { Attempt = row.Attempt });
     }
 }
+
+/// <summary>An object with changes, or a base, that a restore writes.</summary>
+/// <param name="Round">The round of the changes, or the highest number for a base.</param>
+/// <param name="Name">The name of the object, or of the base's last.</param>
+/// <param name="TableIds">The tables that need it.</param>
+internal sealed record RestoreStep(long Round, string Name, List<string> TableIds);

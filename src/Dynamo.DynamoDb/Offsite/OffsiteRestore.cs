@@ -13,15 +13,17 @@ internal sealed class OffsiteRestore(DynamoDbService service, TableStore store, 
 
     private Catalog Catalog => service.Catalog;
 
-    public static async Task Run(DynamoDbService service, TableStore store, CancellationToken cancel)
+    /// <summary>Continues the restore, if there is one. Returns whether it is unfinished.</summary>
+    public static async Task<bool> Run(DynamoDbService service, CancellationToken cancel)
     {
-        if (await store.Read(OffsiteRestoreState.Key) is { } found)
-            await new OffsiteRestore(service, store, found, cancel).Continue();
+        if (await service.Store.Read(OffsiteRestoreState.Key) is not { } found) return false;
+        var restore = new OffsiteRestore(service, service.Store, found, cancel);
+        if (!restore._state.HasEnded()) await restore.Continue();
+        return !restore._state.HasEnded();
     }
 
     private async Task Continue()
     {
-        if (_state.HasEnded()) return;
         try
         {
             if (_state.Stage != OffsiteRestoreStage.Discarding) await Fill();
@@ -29,15 +31,16 @@ internal sealed class OffsiteRestore(DynamoDbService service, TableStore store, 
         catch (OffsiteException error)
         {
             await Save(_state with { Stage = OffsiteRestoreStage.Discarding, Error = error.Message });
-            if (error is DamagedObjectException) await AddAdvice();
         }
-        catch (Exception error) when (error is IOException or ApiException)
+        catch (Exception error) when (error is not (TaskSupersededException or OperationCanceledException))
         {
             await Save(_state with { Error = error.Message });
             throw;
         }
 
-        if (_state.Stage == OffsiteRestoreStage.Discarding) await Discard();
+        if (_state.Stage != OffsiteRestoreStage.Discarding) return;
+        await DiscardExcept([]);
+        await Save(_state with { Stage = OffsiteRestoreStage.Failed });
     }
 
     private async Task Fill()
@@ -47,7 +50,58 @@ internal sealed class OffsiteRestore(DynamoDbService service, TableStore store, 
             .Count(table => !table.IsDeleting && table.Filling?.Id == _state.Request.Id) < _state.Tables)
             throw new OffsiteException("One of its tables was deleted, or another has taken its name.");
         var timeline = await Open();
-        var point = await OffsitePoint.Read(timeline, _state.Commit);
+        OffsitePoint? point = null;
+        try
+        {
+            point = await OffsitePoint.Read(timeline, _state.Commit);
+            await Fill(timeline, point);
+        }
+        catch (DamagedObjectException damage)
+        {
+            var lost = damage.TableIds ?? _targets.Keys;
+            var hasOthers = lost.Count < _targets.Count;
+            if (hasOthers && _state.Request.SkipsDamaged)
+            {
+                await LeaveOut(point!.Round, lost, damage);
+                return;
+            }
+
+            var names = point is null ? "all tables" : NamesOf(lost.Select(id => point.Round.Tables[id].Name));
+            var advice = !hasOthers ? ""
+                : Offsite.IsExtended ? "To restore the other tables, repeat the command with --skip-damaged. "
+                : "Restore each of the other tables with --table. ";
+            advice += OffsitePoint.AdviseEarlier(OffsitePoint.Among(await timeline.ListCommits()), damage);
+            throw new OffsiteException($"{damage.Message} It affects {names}. {advice}");
+        }
+    }
+
+    private static string NamesOf(IEnumerable<string> tables) =>
+        string.Join(", ", tables.Order(StringComparer.Ordinal));
+
+    // The finished bases stay. The changes are replayed from the first, which gives the same result.
+    private async Task LeaveOut(OffsiteRound round, IReadOnlyCollection<string> lost, DamagedObjectException damage)
+    {
+        Invariant.Holds(lost.Count > 0 && lost.All(_targets.ContainsKey), "A restore reads only what its tables need.");
+        string[] names = [.. lost.Select(id => round.Tables[id].Name)];
+        await Save(_state with
+        {
+            Damaged = [.. _state.Damaged ?? [], .. names],
+            Tables = _targets.Count - lost.Count,
+            Step = BasesIn(round).Take(_state.Step).Count(done => !done.TableIds.Exists(lost.Contains)),
+            NextObject = null,
+        });
+        service.Warn($"The restore leaves out {NamesOf(names)}. {damage.Message}");
+    }
+
+    private IEnumerable<RestoreStep> BasesIn(OffsiteRound round) =>
+        from id in _targets.Keys
+        let head = round.Tables[id].Base!.Head
+        where head is not null
+        select new RestoreStep(long.MaxValue, head, [id]);
+
+    private async Task Fill(Timeline timeline, OffsitePoint point)
+    {
+        var isRetry = _state.Error is not null;
         _targets = _state.TargetsIn(point.Round);
 
         // The new version stops the writes of every earlier attempt.
@@ -60,7 +114,9 @@ internal sealed class OffsiteRestore(DynamoDbService service, TableStore store, 
         }
 
         await CheckTargets();
-        if (_state.Stage == OffsiteRestoreStage.Loading) await Load(timeline, point);
+        if (_state.Damaged is not null) await DiscardExcept([.. _targets.Values.Select(static table => table.Id)]);
+        if (_state.Stage == OffsiteRestoreStage.Loading) await Load(timeline, point, isRetry);
+        if (_state.Stage != OffsiteRestoreStage.Activating) return;
         foreach (var (id, target) in _targets) await Activate(target, point.Round.Tables[id].Decode());
         await Save(_state with { Stage = OffsiteRestoreStage.Done });
         service.Jobs.Wake();
@@ -79,21 +135,21 @@ internal sealed class OffsiteRestore(DynamoDbService service, TableStore store, 
         }
     }
 
-    private async Task Load(Timeline timeline, OffsitePoint point)
+    private async Task Load(Timeline timeline, OffsitePoint point, bool isRetry)
     {
         var tables = point.Round.Tables;
         var isSkipped = await point.FindSkipped(timeline);
         var changes = await point.ListChanges(timeline, _targets.Keys);
-        var heads = _targets.Keys.Select(id => tables[id].Base!.Head).OfType<string>();
-        List<(long Round, string Name)> steps = [.. heads.Select(static head => (long.MaxValue, head)), .. changes];
+        List<RestoreStep> steps = [.. BasesIn(point.Round), .. changes];
+        Invariant.Holds(_state.Step <= steps.Count, "Every attempt of a restore has the same steps.");
         var writers = _targets.ToDictionary(
             static target => target.Key,
-            target => new ItemBatches(store, target.Value, r => Offsite.Retry(r, cancel)));
+            target => new ItemBatches(store, target.Value, request => service.Jobs.Retry(request, cancel)));
         var (step, next, count, bytes) = (_state.Step, _state.NextObject, 0, 0L);
         while (step < steps.Count)
         {
             var (round, name) = (steps[step].Round, next ?? steps[step].Name);
-            (var rows, next) = await Offsite.Retry(() => RowPack.Read(timeline, name), cancel);
+            (var rows, next) = await Read(timeline, name, steps[step]);
             if (next is null) step++;
             foreach (var row in rows)
             {
@@ -110,9 +166,25 @@ internal sealed class OffsiteRestore(DynamoDbService service, TableStore store, 
             await Flush(writers.Values);
             await Save(_state with { Step = step, NextObject = next, Rows = _state.Rows + count });
             (count, bytes) = (0, 0);
+
+            // The job counts as failing until a step ends.
+            if (isRetry && step < steps.Count) return;
         }
 
         await Save(_state with { Stage = OffsiteRestoreStage.Activating });
+    }
+
+    private async Task<(List<PackedRow> Rows, string? Previous)> Read(Timeline timeline, string name, RestoreStep step)
+    {
+        try
+        {
+            return await service.Jobs.Retry(() => RowPack.Read(timeline, name), cancel);
+        }
+        catch (DamagedObjectException damage)
+        {
+            damage.TableIds = step.TableIds;
+            throw;
+        }
     }
 
     private async Task Flush(IEnumerable<ItemBatches> writers)
@@ -148,29 +220,19 @@ internal sealed class OffsiteRestore(DynamoDbService service, TableStore store, 
         });
     }
 
-    private async Task AddAdvice()
-    {
-        // Verifying a whole timeline can take hours, so the search goes back in growing steps.
-        var timeline = await Open();
-        var earlier = (await timeline.ListCommits()).FindAll(old => old.Round < _state.Commit.Round);
-        var verifier = new OffsiteVerifier(timeline);
-        for (var (end, size) = (earlier.Count, 16); end > 0 && verifier.Intact is []; end -= size, size *= 16)
-            verifier = await OffsiteVerifier.Run(timeline, earlier[Math.Max(0, end - size)..end]);
-        await Save(_state with { Error = $"{_state.Error} {verifier.Advice}" });
-    }
-
-    private async Task Discard()
+    private async Task DiscardExcept(HashSet<string> keptIds)
     {
         foreach (var table in (await Catalog.List()).Where(IsUnfinished))
             await Catalog.TryChange(table, old => IsUnfinished(old) ? old with { IsDeleting = true } : old);
-        await Save(_state with { Stage = OffsiteRestoreStage.Failed });
         service.Jobs.Wake();
 
-        bool IsUnfinished(TableDefinition table) => table.Filling?.Id == _state.Request.Id;
+        bool IsUnfinished(TableDefinition table) =>
+            table.Filling?.Id == _state.Request.Id && !keptIds.Contains(table.Id);
     }
 
     private async Task Save(OffsiteRestoreState next)
     {
+        Invariant.Holds(!_state.HasEnded() && next.Stage >= _state.Stage, "A restore passes its stages in order.");
         var saved = await store.CompareAndSet(OffsiteRestoreState.Key, _version, StoredJson.Encode(next));
         _version = saved?.Context ?? throw new TaskSupersededException();
         _state = next;

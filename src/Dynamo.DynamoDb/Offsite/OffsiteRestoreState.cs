@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.Json.Serialization;
 
 namespace Dynamo.DynamoDb;
 
@@ -21,6 +22,24 @@ internal sealed record OffsiteRestoreRequest(string Id, string From)
     public bool EnablesTtl { get; init; }
 
     public bool SkipsUnprotected { get; init; }
+
+    /// <summary>Several tables to restore, or null; from level 11.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public string[]? Tables { get; init; }
+
+    /// <summary>Whether a damaged object costs only the tables that need it; from level 11.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool SkipsDamaged { get; init; }
+
+    public bool IsExtended() => Tables is not null || SkipsDamaged;
+
+    /// <summary>Returns the operation to call. An older node would ignore the members that it does not know.</summary>
+    public string Operation() => IsExtended() ? "RestoreOffsiteTables" : "RestoreOffsite";
+
+    public bool Selects(string name) => (Table ?? name) == name && Tables?.Contains(name) != false;
+
+    public bool HasSameOptionsAs(OffsiteRestoreRequest other) =>
+        this with { Id = other.Id, Tables = other.Tables } == other && (Tables ?? []).SequenceEqual(other.Tables ?? []);
 }
 
 /// <summary>The stored progress of the cluster's latest restore. Its version guards the bulk writes.</summary>
@@ -52,18 +71,34 @@ internal sealed record OffsiteRestoreState(
     /// <summary>The reason why the restore has failed or is being retried, or null.</summary>
     public string? Error { get; init; }
 
+    /// <summary>The names of the tables that are left out because of damage, or null; from level 11.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public string[]? Damaged { get; init; }
+
+    /// <summary>The TTL attributes that are disabled, by table, or null if unknown. Stored from level 11.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public Dictionary<string, string>? DisabledTtl { get; init; }
+
+    /// <summary>Whether the new ids keep the <see cref="LineageOf"/> their sources; from level 11.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool KeepsLineage { get; init; }
+
+    /// <summary>Returns the first half of a table's id, which only its restored copies share.</summary>
+    public static string LineageOf(string id) => id[..(id.Length / 2)];
+
     public bool HasEnded() => Stage is OffsiteRestoreStage.Done or OffsiteRestoreStage.Failed;
 
     /// <summary>Returns the new definitions by the ids of their sources. Every attempt computes the same.</summary>
     public SortedDictionary<string, TableDefinition> TargetsIn(OffsiteRound round) => new(
         round.Tables.Where(table => table.Value.Base is not null
-            && (Request.Table ?? table.Value.Name) == table.Value.Name)
+            && Request.Selects(table.Value.Name) && Damaged?.Contains(table.Value.Name) != true)
             .ToDictionary(static table => table.Key, table => Define(table.Value.Decode())),
         StringComparer.Ordinal);
 
     private TableDefinition Define(TableDefinition source)
     {
         var id = new Guid(SHA256.HashData(Encoding.UTF8.GetBytes(Request.Id + source.Id)).AsSpan(0, 16)).ToString();
+        if (KeepsLineage && source.Id.Length == id.Length) id = LineageOf(source.Id) + id[(id.Length / 2)..];
         return source.WithoutHistory().WithId(id) with
         {
             Name = Request.As ?? source.Name,

@@ -3,9 +3,9 @@ namespace Dynamo.DynamoDb;
 /// <summary>Verifies the newest restore point as often as bases are taken, and then deletes what has expired.</summary>
 internal static class OffsiteRetention
 {
-    public static async Task Run(DynamoDbService service, TableStore store, CancellationToken cancel)
+    public static async Task Run(DynamoDbService service, CancellationToken cancel)
     {
-        var (offsite, now) = (service.Offsite, service.Time.GetUtcNow());
+        var (offsite, store, now) = (service.Offsite, service.Store, service.Time.GetUtcNow());
         if (await offsite.ReadState() is not { Error: null, Point.Kind: PointKind.Complete } state
             || (state is { UnverifiedRound: 0, Damage: null }
                 && (now - state.VerifiedAt)?.Duration() < offsite.Settings.BaseEvery)) return;
@@ -27,6 +27,7 @@ internal static class OffsiteRetention
             VerifiedAt = now,
             UnverifiedRound = old.UnverifiedRound < state.Point.Round ? 0 : old.UnverifiedRound,
         });
+        await timeline.RepairCopies((await OffsitePoint.Read(timeline, state.Point)).Round.Manifest.Snapshot);
         if (offsite.Settings.Retention is not { } own || verified.Retention is not { } stored
             || (await store.Read(OffsiteRestoreState.Key) is { } restore
                 && !StoredJson.Decode<OffsiteRestoreState>(restore).HasEnded())) return;
@@ -34,9 +35,15 @@ internal static class OffsiteRetention
         var retention = own > stored ? own : stored;
         try
         {
-            // After an outage or a jump of the clocks, every earlier point is old, so a minimum number stays.
-            var minRounds = (long)(retention / store.Limits.OffsiteRoundEvery / 2);
-            await Expire(timeline, state.Point, retention, minRounds);
+            var points = OffsitePoint.Among(await timeline.ListCommits());
+            if (FirstRetained(service, points, state.Point, retention) is { } first)
+            {
+                Invariant.Holds(first.Round < state.Point.Round, "Retention keeps the verified restore point.");
+                var round = (await OffsitePoint.Read(timeline, first)).Round;
+                await timeline.RetainFrom(first.Round);
+                await DeleteBefore(timeline, round);
+            }
+
             await OffsiteImage.Expire(timeline, retention, now);
         }
         catch (ObjectStoreException error) when (error.Fault != ObjectFault.Unavailable)
@@ -46,29 +53,41 @@ internal static class OffsiteRetention
         }
     }
 
+    // After an outage or a jump of the clocks, every earlier point is old, so a gap counts only like an idle period.
+    private static OffsiteCommit? FirstRetained(
+        DynamoDbService service, List<OffsiteCommit> points, OffsiteCommit verified, TimeSpan retention)
+    {
+        var maxGap = Archiver.MaxIdleTime(service) + (2 * service.Store.Limits.OffsiteRoundEvery);
+        var (covered, later) = (TimeSpan.Zero, verified);
+        foreach (var point in points.Where(point => point.Round < verified.Round).Reverse())
+        {
+            covered += new TimeSpan(Math.Clamp((later.Time - point.Time).Ticks, 0, maxGap.Ticks));
+            if (point.Kind == PointKind.Complete && covered >= retention && verified.Time - point.Time >= retention)
+                return point;
+            later = point;
+        }
+
+        return null;
+    }
+
     private static async Task<bool> HasNewBases(Timeline timeline, OffsiteState state) =>
         state.Point!.Round > state.DamagedRound + 1 && (await OffsitePoint.Read(timeline, state.Point))
             .Round.Tables.Values.All(table => table.Base!.Round >= state.DamagedRound);
 
-    // A later round refers only to newer objects, and to those that the first retained one refers to.
-    private static async Task Expire(Timeline timeline, OffsiteCommit verified, TimeSpan retention, long minRounds)
+    /// <summary>Deletes everything that only the restore points before a round need.</summary>
+    /// <remarks>A later round refers only to newer objects, and to those that this one refers to.</remarks>
+    public static async Task DeleteBefore(Timeline timeline, OffsiteRound round)
     {
-        var commits = await timeline.ListCommits();
-        var first = OffsitePoint.Among(commits).FindLast(commit =>
-            commit.Kind == PointKind.Complete && commit.Round <= verified.Round - minRounds
-            && verified.Time - commit.Time >= retention);
-        if (first is null) return;
-        var round = (await OffsitePoint.Read(timeline, first)).Round;
+        Invariant.Holds(round.Floor <= round.Manifest.Round, "A restore point keeps its own round.");
         var bases = round.Tables
             .SelectMany(static table => table.Value.Bases().Select(kept => Timeline.GroupOf(kept.Round, table.Key)))
             .ToHashSet();
-        await timeline.ExpireCommitsBefore(first.Round);
-        var floor = Timeline.GroupOf(round.Floor, "");
-        await foreach (var name in timeline.List("data/"))
-        {
-            if (string.CompareOrdinal(name, floor) >= 0) break;
-            if (name != round.Manifest.Snapshot && !bases.Contains(name[..(name.LastIndexOf('-') + 1)]))
-                await timeline.Delete(name);
-        }
+        string?[] snapshots = [round.Manifest.Snapshot, round.Manifest.Snapshot + Timeline.Copy];
+
+        // The commits go first, so that none remains whose objects are missing.
+        await timeline.DeleteBefore(OffsiteCommit.PrefixOf(null), round.Manifest.Round + 1);
+        await timeline.DeleteBefore(
+            "data/", round.Floor,
+            name => snapshots.Contains(name) || bases.Contains(name[..(name.LastIndexOf('-') + 1)]));
     }
 }

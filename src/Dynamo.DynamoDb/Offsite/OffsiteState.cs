@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Dynamo.Telemetry;
 
 namespace Dynamo.DynamoDb;
@@ -53,6 +54,20 @@ internal sealed record OffsiteState(string Timeline, string Location, long Gener
     /// <summary>The error of the last round, or null.</summary>
     public string? Error { get; init; }
 
+    /// <summary>The latest time at which the newest restore point equalled the tables; from level 11.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public DateTimeOffset? IdleUntil { get; init; }
+
+    /// <summary>The round up to which none is skipped, because a command waits for it; from level 11.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long WantedRound { get; init; }
+
+    /// <summary>The name of the next round's latest checkpoint, or null; from level 11.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public string? Checkpoint { get; init; }
+
+    public long NextRound() => (Commit?.Round ?? 0) + 1;
+
     public static async Task<OffsiteState?> Read(TableStore store) =>
         store.Node.BucketTypes.GetValueOrDefault(TableType.Name) is { IsActive: true }
         && await store.Read(Key) is { } found
@@ -67,7 +82,22 @@ internal sealed record OffsiteState(string Timeline, string Location, long Gener
             return location is null ? null : new OffsiteSummary(location, store.Time.GetUtcNow());
         var unmarked = tables.Where(table => !table.IsDeleting && table.History?.Offsite?.Timeline != state.Timeline)
             .Select(static table => table.Name);
-        return state.Summarize(store.Time.GetUtcNow()) with { Unprotected = [.. state.Unprotected.Union(unmarked)] };
+        var scans = state.WantsBases ? await BaseScan.List(store) : [];
+        var uploads = from scan in scans
+                      join table in tables on scan.Table equals table.Id
+                      where scan.TimelineId == state.Timeline && scan.After is not null
+                      select new BaseUpload(table.Name, (double)scan.Partition / store.Node.Ring.PartitionCount);
+        var failure = (await TaskSummaries.ReadFailures(store)).Find(static failure => failure.IsLasting
+            && failure.Kind is TaskKinds.OffsiteChanges or TaskKinds.OffsiteBases or TaskKinds.OffsiteVerification);
+        var summary = state.Summarize(store.Time.GetUtcNow());
+
+        // A base that fails explains why damage is not replaced.
+        return summary with
+        {
+            Unprotected = [.. state.Unprotected.Union(unmarked)],
+            Uploads = [.. uploads],
+            Error = state.Error ?? (failure?.At >= state.StartedAt ? failure.Error : summary.Error),
+        };
     }
 
     /// <summary>Changes the stored state atomically, and returns the result.</summary>
@@ -78,6 +108,9 @@ internal sealed record OffsiteState(string Timeline, string Location, long Gener
             && StoredJson.Decode<OffsiteState>(found) is { IsStopped: false } current && current.Timeline == Timeline)
         {
             var next = change(current);
+            Invariant.Holds(
+                next.Commit == current.Commit || next.Commit?.Round == current.NextRound(), "Rounds commit in order.");
+            Invariant.Holds(!(next.Point?.Round >= next.NextRound()), "A restore point is a committed round.");
             if (await store.CompareAndSet(Key, found.Context, StoredJson.Encode(next)) is not null)
                 return next;
         }
@@ -89,7 +122,7 @@ internal sealed record OffsiteState(string Timeline, string Location, long Gener
     {
         Timeline = Timeline,
         StartedAt = StartedAt,
-        RestorePoint = Point?.Time,
+        RestorePoint = IdleUntil > Point?.Time ? IdleUntil : Point?.Time,
         Round = Commit?.Round ?? 0,
         PointRound = Point?.Round - 1 ?? 0,
         Image = ImageAt,

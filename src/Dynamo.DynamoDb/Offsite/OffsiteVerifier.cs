@@ -4,13 +4,22 @@ namespace Dynamo.DynamoDb;
 internal sealed class OffsiteVerifier(Timeline timeline)
 {
     private readonly Dictionary<string, bool> _bases = [];
-    private long _checkedRound, _damagedRound;
+
+    // The last round with damaged changes of each table, by id.
+    private readonly Dictionary<string, long> _damagedChanges = [];
+    private long _checkedRound, _damagedRound, _unreadableRound;
 
     /// <summary>A message for each damaged object.</summary>
     public SortedSet<string> Damage { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The restore points that have passed, oldest first.</summary>
     public List<OffsiteCommit> Intact { get; } = [];
+
+    /// <summary>The newest restore point from which each table can be restored, by name.</summary>
+    public SortedDictionary<string, OffsiteCommit> Restorable { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The names of the tables in the newest restore point whose manifests can be read.</summary>
+    public List<string> Tables { get; private set; } = [];
 
     public string Advice => Intact is [.., var last]
         ? $"The newest intact restore point is {OffsiteCommit.Show(last.Time)}."
@@ -61,27 +70,43 @@ internal sealed class OffsiteVerifier(Timeline timeline)
         {
             var current = name;
             name = null;
-            var isSound = await Try(async () =>
+            var isReadable = await Try(async () =>
             {
                 var manifest = await timeline.GetJson<OffsiteManifest>(current);
                 name = manifest.Previous;
-                foreach (var pack in manifest.Packs) await RowPack.Read(timeline, pack.Name);
+                foreach (var pack in manifest.Packs) await CheckChanges(pack, manifest.Round);
             });
-            if (!isSound) _damagedRound = Math.Max(_damagedRound, round);
+            if (!isReadable) _unreadableRound = Math.Max(_unreadableRound, round);
+            _damagedRound = Math.Max(_damagedRound, _unreadableRound);
         }
 
         _checkedRound = commit.Round;
         var tables = point.Round.Tables.Where(static table => table.Value.Base is not null).ToDictionary();
         var isIntact = _damagedRound < floor;
-        foreach (var head in tables.Values.Select(static table => table.Base!.Head).OfType<string>())
+        Tables = [.. tables.Values.Select(static table => table.Name).Order(StringComparer.Ordinal)];
+        foreach (var (id, table) in tables)
         {
-            if (!_bases.TryGetValue(head, out var isSound))
-                _bases[head] = isSound = await Try(() => ReadBase(head));
-            isIntact &= isSound;
+            var hasBase = true;
+            if (table.Base!.Head is { } head && !_bases.TryGetValue(head, out hasBase))
+                _bases[head] = hasBase = await Try(() => ReadBase(head));
+            isIntact &= hasBase;
+
+            // Every restore reads all changes of its last two rounds.
+            var lacksChanges = _damagedRound >= point.Round.Manifest.Round
+                || table.Base.ChangedIn <= Math.Max(_unreadableRound, _damagedChanges.GetValueOrDefault(id));
+            if (hasBase && !lacksChanges) Restorable[table.Name] = commit;
         }
 
         if (isIntact && isNewest) await point.ListChanges(timeline, tables.Keys);
         if (isIntact) Intact.Add(commit);
+    }
+
+    private async Task CheckChanges(ChangePack pack, long round)
+    {
+        if (await Try(() => RowPack.Read(timeline, pack.Name))) return;
+        _damagedRound = Math.Max(_damagedRound, round);
+        foreach (var id in pack.Pages.Keys)
+            _damagedChanges[id] = Math.Max(_damagedChanges.GetValueOrDefault(id), round);
     }
 
     private async Task ReadBase(string? name)

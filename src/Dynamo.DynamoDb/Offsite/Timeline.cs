@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.IO.Compression;
 using System.Security.Cryptography;
@@ -12,16 +13,36 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
     /// <summary>The uncompressed size from which no more data is added to an object.</summary>
     public const int ObjectBytes = 4 << 20;
 
-    private const int Format = 1, Attempts = 3;
+    /// <summary>The end of the name of the second copy of an object that many restore points need.</summary>
+    public const string Copy = ".copy";
+
+    private const int Format = 1;
     private const string Markers = "timelines/", Retained = "retained/", Receipt = "receipt";
+
+    private readonly ConcurrentDictionary<string, DamagedObjectException> _readFromCopies = [];
+    private List<DamagedObjectException> _damageAtOpen = [];
 
     public string Id => id;
 
     public bool IsEncrypted => key is not null;
 
-    /// <summary>Returns the ids of the timelines in a location.</summary>
-    public static ValueTask<List<string>> ListIds(IObjectStore store, CancellationToken cancel) =>
-        store.List(Markers, cancel).Select(static found => found.Key[Markers.Length..]).Where(IsId).ToListAsync(cancel);
+    /// <summary>Whether keys, manifests and snapshots are stored twice.</summary>
+    public bool KeepsCopies { get; set; }
+
+    /// <summary>The reports of the damaged objects that reads have done without.</summary>
+    public IEnumerable<string> Bypassed =>
+        _damageAtOpen.Concat(_readFromCopies.Values).Select(static damage => damage.Message);
+
+    /// <summary>Returns the ids of the timelines in a location, including those that have lost their marker.</summary>
+    public static async ValueTask<List<string>> ListIds(IObjectStore store, CancellationToken cancel)
+    {
+        var ids = await store.List(Markers, cancel).Select(static found => found.Key[Markers.Length..]).Where(IsId)
+            .ToListAsync(cancel);
+        await foreach (var id in store.ListDirectories(cancel).Where(IsId))
+            if (!ids.Contains(id) && await HasBackups(store, id, cancel)) ids.Add(id);
+        ids.Sort(StringComparer.Ordinal);
+        return ids;
+    }
 
     /// <summary>Returns the requested id, or that of the location's only timeline.</summary>
     public static async Task<string> Choose(IObjectStore store, string? requested, CancellationToken cancel) =>
@@ -38,27 +59,43 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
     {
         var marker = TableCodec.Serialize(new Marker(Format, TableRuntime.NewId(), keys is not null));
         var id = HashOf(marker)[..16];
-        if (keys is not null) await TimelineKey.Generate().Store(store, id, keys, cancel);
+        if (keys is not null) await TimelineKey.Generate().Store(store, id, keys, withCopy: false, cancel);
         await store.Put(Markers + id, marker, cancel);
         return id;
     }
 
     public static async Task<Timeline> Open(IObjectStore store, string id, KeyFile? keys, CancellationToken cancel)
     {
-        var bytes = await store.Get(Markers + id, cancel);
-        if (bytes is null || HashOf(bytes)[..16] != id) throw new DamagedObjectException(store, Markers + id, bytes);
-        var marker = TableCodec.Deserialize<Marker>(Encoding.UTF8.GetString(bytes));
+        Marker marker;
+        List<DamagedObjectException> bypassed = [];
+        try
+        {
+            var bytes = await store.GetChecked(Markers + id, read => HashOf(read)[..16] == id ? read : null, cancel);
+            marker = TableCodec.Deserialize<Marker>(Encoding.UTF8.GetString(bytes));
+        }
+        catch (DamagedObjectException damage)
+        {
+            if (!await HasBackups(store, id, cancel)) throw;
+            bypassed.Add(damage);
+
+            // Deleting objects must not make a reader with a key accept plaintext.
+            var hasKeys = await store.List($"{id}/keys/", cancel).AnyAsync(cancel);
+            if (keys is not null && !hasKeys)
+                throw new OffsiteException($"{damage.Message} If the timeline is not encrypted, omit the key file.");
+            marker = new Marker(Format, "", hasKeys);
+        }
+
         if (marker.Format != Format)
             throw new OffsiteException($"The timeline {id} has format {marker.Format}, which needs a later version.");
-        var key = marker.Encrypted ? await TimelineKey.Read(store, id, keys, cancel) : null;
-        return new Timeline(store, id, key, cancel);
+        var key = marker.Encrypted ? await TimelineKey.Read(store, id, keys, bypassed.Add, cancel) : null;
+        return new Timeline(store, id, key, cancel) { _damageAtOpen = bypassed };
     }
 
     /// <summary>Returns the start of the names of objects that are deleted together.</summary>
     public static string GroupOf(long round, string kind) => $"data/{round:D10}-{kind}-";
 
     /// <summary>Lets the newest key of a key file open the timeline.</summary>
-    public Task AddKey(KeyFile keys) => key!.Store(store, id, keys, cancel);
+    public Task AddKey(KeyFile keys) => key!.Store(store, id, keys, KeepsCopies, cancel);
 
     /// <summary>Compresses, encrypts and stores an object. Returns its name: a prefix and its hash.</summary>
     public async Task<string> Put(string prefix, ReadOnlyMemory<byte> content)
@@ -67,21 +104,16 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
         using (var zip = new BrotliStream(packed, CompressionLevel.Fastest)) zip.Write(content.Span);
         var bytes = key?.Seal(packed.ToArray()) ?? packed.ToArray();
         var name = prefix + HashOf(bytes);
-        await Retry(() => store.Put($"{id}/{name}", bytes, cancel));
+        await Write(name, bytes);
+        if (KeepsCopies && HasCopy(name)) await Write(name + Copy, bytes);
         return name;
     }
 
     /// <exception cref="DamagedObjectException">The object is missing, or does not match its name.</exception>
     public async Task<byte[]> Get(string name)
     {
-        byte[]? bytes = null;
-        await Retry(async () => bytes = await store.Get($"{id}/{name}", cancel));
-
-        // An unmounted volume looks empty, which is no reason to give up a restore or a base.
-        if (bytes is null && await store.Get(Markers + id, cancel) is null)
-            throw new ObjectStoreException(ObjectFault.Unavailable, $"{store.Location} has lost the timeline {id}.");
-        if (bytes is null || !name.EndsWith(HashOf(bytes), StringComparison.Ordinal)
-            || (key is null ? bytes : key.Open(bytes)) is not { } packed) throw Damaged(name, bytes);
+        var bytes = await ReadEitherCopy(name);
+        var packed = (key is null ? bytes : key.Open(bytes)) ?? throw Damaged(name, bytes);
         using var content = new MemoryStream();
         using (var zip = new BrotliStream(new MemoryStream(packed), CompressionMode.Decompress)) zip.CopyTo(content);
         return content.ToArray();
@@ -91,6 +123,22 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
     public async Task<T> GetJson<T>(string name) =>
         TableCodec.Deserialize<T>(Encoding.UTF8.GetString(await Get(name)));
 
+    /// <summary>Completes the two copies of a snapshot, and of every object that was read from its second.</summary>
+    public async Task RepairCopies(string? snapshot)
+    {
+        if (!KeepsCopies) return;
+        foreach (var name in _readFromCopies.Keys.Order(StringComparer.Ordinal).Union([snapshot]).OfType<string>())
+        {
+            var intact = await ReadEitherCopy(name);
+            foreach (var copy in (string[])[name, name + Copy])
+            {
+                var stored = await store.GetUnlessArchived($"{id}/{copy}", cancel);
+                if (!intact.AsSpan().SequenceEqual(stored)) await Write(copy, intact);
+            }
+        }
+    }
+
+    /// <summary>Returns the names with a prefix, in any order.</summary>
     public IAsyncEnumerable<string> List(string prefix) =>
         store.List($"{id}/{prefix}", cancel).Select(found => found.Key[(id.Length + 1)..]);
 
@@ -109,7 +157,7 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
         var commits = await List(OffsiteCommit.PrefixOf(round)).Select(OffsiteCommit.Parse).OfType<OffsiteCommit>()
             .ToListAsync(cancel);
         var first = round ?? await ReadFirstRound();
-        return commits.FindAll(commit => commit.Round >= first);
+        return [.. commits.Where(commit => commit.Round >= first).OrderBy(static commit => commit.Round)];
     }
 
     /// <summary>Returns the error if a round's commit was uploaded but is missing, or null.</summary>
@@ -124,12 +172,19 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
         .Select(static name => long.TryParse(name[Retained.Length..], CultureInfo.InvariantCulture, out var n) ? n : 1)
         .Append(1).MaxAsync(cancellationToken: cancel);
 
-    /// <summary>Deletes the commits before a round. One that a paused node uploads again is ignored.</summary>
-    public async Task ExpireCommitsBefore(long round)
+    /// <summary>Expires the commits before a round. One that a paused node uploads again is ignored.</summary>
+    public async Task RetainFrom(long round)
     {
         await PutEmpty($"{Retained}{round:D10}");
-        await foreach (var name in List(OffsiteCommit.PrefixOf(null)).Concat(List(Retained)))
-            if (string.CompareOrdinal(name.Split('/')[1], $"{round:D10}") < 0) await Delete(name);
+        await DeleteBefore(Retained, round);
+    }
+
+    /// <summary>Deletes the objects with a prefix whose round is lower, oldest first, except some.</summary>
+    public async Task DeleteBefore(string prefix, long round, Func<string, bool>? isKept = null)
+    {
+        var end = $"{prefix}{round:D10}";
+        var expired = List(prefix).Where(name => string.CompareOrdinal(name, end) < 0 && isKept?.Invoke(name) != true);
+        await foreach (var name in expired.Order(StringComparer.Ordinal)) await Delete(name);
     }
 
     public async Task PutCommit(OffsiteCommit commit)
@@ -139,30 +194,60 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
     }
 
     /// <summary>Stores an object that only has a name.</summary>
-    public Task PutEmpty(string name) => Retry(() => store.Put($"{id}/{name}", default, cancel));
+    public Task PutEmpty(string name) => Write(name, []);
 
     /// <inheritdoc cref="Get"/>
-    public async Task CheckCommit(OffsiteCommit commit)
-    {
-        var bytes = await store.Get($"{id}/{commit.Name()}", cancel);
-        if (!Ascii.Equals(bytes, commit.Name())) throw Damaged(commit.Name(), bytes);
-    }
+    public Task CheckCommit(OffsiteCommit commit) => Read(commit.Name(), bytes => Ascii.Equals(bytes, commit.Name()));
 
     /// <summary>Returns the error for an object with the wrong content, or for null a missing one.</summary>
-    public DamagedObjectException Damaged(string name, byte[]? content) => new(store, $"{id}/{name}", content);
+    public DamagedObjectException Damaged(string name, byte[]? content) =>
+        DamagedObjectException.Of(store, $"{id}/{name}", content);
 
     // One stalled transfer must not end the work on thousands of objects.
-    private static async Task Retry(Func<Task> transfer, int attempts = Attempts)
+    private async Task Write(string name, byte[] bytes) => await RetryLoop.Run(
+        store.Time,
+        async () =>
+        {
+            await store.Put($"{id}/{name}", bytes, cancel);
+            return true;
+        },
+        static error => TaskFailure.IsTransient(error) ? TimeSpan.Zero : null, cancel);
+
+    private async Task<byte[]> ReadEitherCopy(string name)
     {
         try
         {
-            await transfer();
+            return await Read(name, Matches);
         }
-        catch (ObjectStoreException error) when (error.Fault == ObjectFault.Unavailable && attempts > 1)
+        catch (DamagedObjectException damage) when (HasCopy(name))
         {
-            await Retry(transfer, attempts - 1);
+            if (!await List(name + Copy).AnyAsync(cancel)) throw;
+            _readFromCopies[name] = damage;
+            return await Read(name + Copy, Matches);
+        }
+
+        bool Matches(byte[] bytes) => name.EndsWith(HashOf(bytes), StringComparison.Ordinal);
+    }
+
+    private async Task<byte[]> Read(string name, Func<byte[], bool> isIntact)
+    {
+        try
+        {
+            return await store.GetChecked($"{id}/{name}", bytes => isIntact(bytes) ? bytes : null, cancel);
+        }
+        catch (DamagedObjectException)
+        {
+            // An unmounted volume looks empty, which is no reason to give up a restore or a base.
+            if (await store.List(Markers + id, cancel).AnyAsync(cancel) || await HasBackups(store, id, cancel)) throw;
+            throw new ObjectStoreException(ObjectFault.Unavailable, $"{store.Location} has lost the timeline {id}.");
         }
     }
+
+    private static ValueTask<bool> HasBackups(IObjectStore store, string id, CancellationToken cancel) =>
+        store.List($"{id}/{OffsiteCommit.PrefixOf(null)}", cancel)
+            .Concat(store.List($"{id}/{OffsiteImage.Indexes}", cancel)).AnyAsync(cancel);
+
+    private static bool HasCopy(string name) => name.Split('-') is [_, "manifest" or "tables", _];
 
     private static bool IsId(string text) => text.Length == 16 && text.All(char.IsAsciiHexDigitLower);
 
@@ -170,10 +255,3 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
 
     private sealed record Marker(int Format, string Nonce, bool Encrypted);
 }
-
-/// <summary>A failure of off-site backups that a retry does not fix.</summary>
-internal class OffsiteException(string message) : IOException(message);
-
-/// <summary>The report of an object that has the wrong content, or for null is missing.</summary>
-internal sealed class DamagedObjectException(IObjectStore store, string key, byte[]? content) : OffsiteException(
-    $"The object {store.Location}/{key} is {(content is null ? "missing" : "truncated or altered")}.");

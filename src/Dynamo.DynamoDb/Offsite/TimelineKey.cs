@@ -17,18 +17,35 @@ internal sealed class TimelineKey(byte[] key)
 
     /// <summary>Unwraps a timeline's key with any key of the operator's file.</summary>
     public static async Task<TimelineKey> Read(
-        IObjectStore store, string timeline, KeyFile? file, CancellationToken cancel)
+        IObjectStore store, string timeline, KeyFile? file, Action<DamagedObjectException> onBypassed,
+        CancellationToken cancel)
     {
         if (file is null)
             throw new OffsiteException($"The timeline {timeline} is encrypted. Set dynamo.offsite.key-file for a "
                 + "node, or pass --offsite-key-file to a command.");
+        foreach (var wrapping in file.Keys)
+        {
+            var wrapped = await store.GetUnlessArchived(NameOf(timeline, wrapping), cancel);
+            if (wrapping.Open(wrapped) is { } unwrapped) return new TimelineKey(unwrapped);
+        }
+
         DamagedObjectException? damage = null;
         foreach (var wrapping in file.Keys)
         {
-            var name = NameOf(timeline, wrapping);
-            if (await store.Get(name, cancel) is not { } wrapped) continue;
-            if (wrapping.Open(wrapped) is { } unwrapped) return new TimelineKey(unwrapped);
-            damage ??= new DamagedObjectException(store, name, wrapped);
+            var first = NameOf(timeline, wrapping);
+            if (!await store.List(first, cancel).AnyAsync(cancel)) continue;
+            foreach (var name in (string[])[first, first + Timeline.Copy])
+            {
+                try
+                {
+                    return new TimelineKey(await store.GetChecked(name, wrapped => wrapping.Open(wrapped), cancel));
+                }
+                catch (DamagedObjectException error)
+                {
+                    onBypassed(error);
+                    damage ??= error;
+                }
+            }
         }
 
         throw damage ?? new OffsiteException($"No key in {file.Path} opens the timeline: there is no object "
@@ -36,11 +53,14 @@ internal sealed class TimelineKey(byte[] key)
     }
 
     /// <summary>Stores this key wrapped with the newest key of a file, unless that has been done.</summary>
-    public async Task Store(IObjectStore store, string timeline, KeyFile file, CancellationToken cancel)
+    public async Task Store(IObjectStore store, string timeline, KeyFile file, bool withCopy, CancellationToken cancel)
     {
-        var name = NameOf(timeline, file.Keys[0]);
-        if (file.Keys[0].Open(await store.Get(name, cancel)) is null)
-            await store.Put(name, file.Keys[0].Seal(key), cancel);
+        var first = NameOf(timeline, file.Keys[0]);
+        foreach (var name in withCopy ? (string[])[first, first + Timeline.Copy] : [first])
+        {
+            if (file.Keys[0].Open(await store.GetUnlessArchived(name, cancel)) is null)
+                await store.Put(name, file.Keys[0].Seal(key), cancel);
+        }
     }
 
     public byte[] Seal(ReadOnlySpan<byte> plain)

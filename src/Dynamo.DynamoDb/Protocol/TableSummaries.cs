@@ -11,7 +11,8 @@ internal static class TableSummaries
     public static void Attach(NodeTelemetry telemetry, INodePort node, string region)
     {
         var catalog = new Catalog(node, TimeProvider.System) { Region = region };
-        telemetry.Tables.Source = withHistories => Read(catalog, withHistories);
+        var images = new ImageNeed(node, TimeProvider.System);
+        telemetry.Tables.Source = withHistories => Read(catalog, withHistories, images);
     }
 
     private static async Task<OffsiteSummary?> ReadOffsite(TableStore store, IEnumerable<TableDefinition> tables)
@@ -28,7 +29,7 @@ internal static class TableSummaries
     }
 
     // Everything but the definitions can be in other partitions, whose failure must not hide the tables.
-    private static async Task<TableListing> Read(Catalog catalog, bool withHistories)
+    public static async Task<TableListing> Read(Catalog catalog, bool withHistories, ImageNeed? images = null)
     {
         try
         {
@@ -40,11 +41,14 @@ internal static class TableSummaries
             var states = all.Count == 0 ? null : await OrNull(catalog.Store.ReadStates()).ConfigureAwait(false);
             List<TableSummary> summaries = [];
             foreach (var table in all) summaries.Add(await Summarize(catalog, table, states).ConfigureAwait(false));
+            var backups = await offsite.ConfigureAwait(false);
+            var archived = archive is null ? [] : await archive.ConfigureAwait(false);
+            var running = await tasks.ConfigureAwait(false);
             return new TableListing([.. summaries])
             {
-                Offsite = await offsite.ConfigureAwait(false),
-                Tasks = await tasks.ConfigureAwait(false),
-                DamagedBackups = archive is null ? [] : DamagedIn(await archive.ConfigureAwait(false) ?? []),
+                Offsite = images is null ? backups : await images.AddTo(backups).ConfigureAwait(false),
+                Tasks = archived is null ? running.Add(TaskSummaries.Unknown("The backups cannot be read.")) : running,
+                DamagedBackups = DamagedIn(archived ?? []),
                 Histories = histories is null ? null : await histories.ConfigureAwait(false),
             };
         }
@@ -88,7 +92,7 @@ internal static class TableSummaries
             HasStream = table.History?.Streams is [.., { Ends.IsEmpty: true }],
             HasRecovery = table.History?.RecoveryDays > 0,
             IsDeletionProtected = table.IsDeletionProtected,
-            Replication = await ReplicaStatus.Summarize(catalog.Store, table, TimeProvider.System.GetUtcNow())
+            Replication = await ReplicaStatus.Summarize(catalog.Store, table, catalog.Store.Time.GetUtcNow())
                 .ConfigureAwait(false),
         };
     }

@@ -7,8 +7,8 @@ namespace Dynamo.DynamoDb;
 internal sealed class ImageWriter(LocalReplica local, Replica peer, StoredCursor cursor)
 {
     // Each chunk has 16 requests in flight. Clients would queue behind more, which otherwise make larger batches.
-    private const int MinChunkSize = 16, ChunkSize = 128, ChunksBesideClients = 2, ChunksAlone = 6, MaxThrottles = 8;
-    private static readonly TimeSpan ThrottleDelay = TimeSpan.FromMilliseconds(100);
+    private const int MinChunkSize = 16, ChunkSize = 128, ChunksBesideClients = 2, ChunksAlone = 6;
+    private static readonly TimeSpan MaxThrottling = TimeSpan.FromSeconds(3);
 
     private readonly ConcurrentQueue<ReadOnlyMemory<byte>> _rejected = [];
     private Stamp _mergedSettings;
@@ -51,20 +51,9 @@ internal sealed class ImageWriter(LocalReplica local, Replica peer, StoredCursor
     }
 
     // A failed step would pause all chunks, and fetch them again.
-    private async Task<bool> Retry(ItemImage[] images, CancellationToken cancel)
-    {
-        for (var throttles = 1; ; throttles++)
-        {
-            try
-            {
-                return await Apply(images, cancel);
-            }
-            catch (ApiException error) when (error.Code == "ThrottlingException" && throttles < MaxThrottles)
-            {
-                await Task.Delay(throttles * ThrottleDelay, local.Service.Time, cancel);
-            }
-        }
-    }
+    private Task<bool> Retry(ItemImage[] images, CancellationToken cancel) => RetryLoop.Run(
+        local.Service.Time, () => Apply(images, cancel),
+        static error => error is ApiException { Code: "ThrottlingException" } ? MaxThrottling : null, cancel);
 
     private async Task<bool> Apply(ItemImage[] images, CancellationToken cancel)
     {

@@ -59,8 +59,10 @@ internal sealed class LocalReplica(DynamoDbService service, TableDefinition tabl
             Replicas = change(Require(current).Replicas!).AtLevel(service.Node.View()?.FormatLevel ?? 0),
         });
 
-    /// <inheritdoc cref="ReplicaSignals.NodesOf"/>
-    public List<NodeId> Nodes() => Store.Signals.NodesOf(table);
+    /// <inheritdoc cref="ReplicaSignals.OwnersOf"/>
+    public WorkOwners Owners => field ??= ReplicaSignals.OwnersOf(table);
+
+    public List<NodeId> Nodes() => Owners.Reachable(service.Node);
 
     public void Signal(ReplicaSignal signal, ulong? peer = null) => Store.Signals.Send(table, signal, peer);
 

@@ -36,6 +36,9 @@ internal sealed record SyncRequest(string To, ReplicaReport Caller, bool Drains)
     public bool IsIdle { get; init; }
 }
 
+/// <summary>Reports that the caller is writing an item; from level 11. The response is true.</summary>
+internal sealed record AnnounceRequest(string To) : PeerRequest(To);
+
 /// <summary>Reads the changes after a cursor. The response is a <see cref="ChangeBatch"/>.</summary>
 /// <param name="To">The region.</param>
 /// <param name="Cursor">The cursor, or null to start with a copy.</param>

@@ -13,11 +13,19 @@ internal static class PeerOperations
         Of<SyncRequest, ReplicaReport>("Sync", Sync),
         Of<PullRequest, ChangeBatch>("Pull", Pull),
         Of<ForwardRequest, string>("Forward", Forward),
+        Of<AnnounceRequest, bool>("Announce", Announce),
     ];
 
     /// <summary>Returns the operation that serves a request.</summary>
-    public static ApiOperation For(PeerRequest request) =>
-        All[request switch { ProbeRequest => 0, JoinRequest => 1, SyncRequest => 2, PullRequest => 3, _ => 4 }];
+    public static ApiOperation For(PeerRequest request) => All[request switch
+    {
+        ProbeRequest => 0,
+        JoinRequest => 1,
+        SyncRequest => 2,
+        PullRequest => 3,
+        ForwardRequest => 4,
+        _ => 5,
+    }];
 
     /// <summary>Throws unless every node of the cluster can read the items of a global table.</summary>
     public static void RequireLevel(DynamoDbService service)
@@ -90,6 +98,12 @@ internal static class PeerOperations
     {
         var local = Open(call, name, await call.Catalog.TryGet(name), request);
         return await new ChangeSource(local, request).Read();
+    }
+
+    private static async Task<bool> Announce(ApiCall call, string name, AnnounceRequest request)
+    {
+        Open(call, name, await call.Catalog.TryGet(name), request).Signal(ReplicaSignal.Announced, request.Ids!.Caller);
+        return true;
     }
 
     private static async Task<string> Forward(ApiCall call, string name, ForwardRequest request)

@@ -12,7 +12,7 @@ internal sealed record ReplicaStatus(DateTimeOffset At, ImmutableArray<PeerStatu
 {
     private static readonly TimeSpan MaxRetention = TimeSpan.FromHours(24), StaleAfter = TimeSpan.FromMinutes(1);
 
-    /// <inheritdoc cref="ReplicaPace.Cycle"/>
+    /// <inheritdoc cref="ReplicaWorker.Cycle"/>
     public TimeSpan Cycle { get; init; }
 
     public static Key KeyOf(ReplicaSet set) => LocalReplica.KeyOf(set.Self, set.Self);

@@ -31,7 +31,7 @@ internal sealed class ExpiryJob(DynamoDbService service, bool polls)
         }).ToList());
     }
 
-    private async Task<TimeSpan> Step(ItemExpiry expiry, TableDefinition table, bool isFirst, JobPoll poll)
+    private async Task<StepPause> Step(ItemExpiry expiry, TableDefinition table, bool isFirst, JobPoll poll)
     {
         // A poll reaches every node, so it is rare unless it has found partitions that no other sweep serves.
         var isRare = polls && !expiry.HasTakenOver;

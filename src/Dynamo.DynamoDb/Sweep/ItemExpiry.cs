@@ -83,7 +83,7 @@ internal sealed class ItemExpiry(TableStore store, Catalog catalog)
         async Task DeleteIfOwn(IndexPlace place)
         {
             var partition = store.Node.Ring.PartitionOf(Candidates.KeyOf(table, place));
-            if (failures.ContainsKey(partition.Index) || (!takesAll && PartWorkers.RankOf(store.Node, partition) > 0))
+            if (failures.ContainsKey(partition.Index) || (!takesAll && WorkOwners.RankOf(store.Node, partition) > 0))
                 return;
             try
             {

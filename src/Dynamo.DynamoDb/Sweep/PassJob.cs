@@ -46,8 +46,7 @@ internal sealed class PassJob(DynamoDbService service, bool isAwaited)
         if (isConverting != isAwaited) return false;
 
         // One node has the first turn at a small table's routine pass, or all would compete for each claim.
-        var hasTurn = IsLarge(state) || PartWorkers.RankOf(
-            service.Node, service.Node.Ring.PartitionOf(TableStore.ClaimKey(TablePass.Name, id))) == 0;
+        var hasTurn = IsLarge(state) || new WorkOwners(TableStore.ClaimKey(TablePass.Name, id)).IsLedBy(service.Node);
         return state.IsDue(Now - (hasTurn ? TimeSpan.Zero : OverdueAfter * poll.Factor));
     }
 

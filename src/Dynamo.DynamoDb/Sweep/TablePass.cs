@@ -117,7 +117,7 @@ internal sealed class TablePass(TableStore store, Catalog catalog)
 
             // The compare-and-set keeps two nodes from continuing the same checkpoint, and so from counting twice.
             var saved = await store.WriteState(IdOf(table), state with { Progress = progress });
-            if (saved is null || !await claim.Renew()) return false;
+            if (saved is null || !claim.IsHeld) return false;
             state = saved;
         }
 

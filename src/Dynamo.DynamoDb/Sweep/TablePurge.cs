@@ -101,7 +101,7 @@ internal sealed class TablePurge(TableStore store, Catalog catalog)
 
         async Task EndStep()
         {
-            if (await pace.EndPage(cancel) && !await claim.Renew())
+            if (await pace.EndPage(cancel) && !claim.IsHeld)
                 throw new TaskSupersededException();
         }
     }

@@ -159,6 +159,7 @@ internal sealed class ExportRun
 
         // This proves that the list was read before any cleanup. Every attempt writes the same manifests.
         await _attempt.ReadTarget();
+        Invariant.Holds(files.Count >= Record.Files, "An export's manifest lists every data file.");
         var summary = ExportManifest.Summary(
             _backup.Arn, Record.TableId, Record.Id, Record.StartedAt, Record.WrittenAt!.Value, files);
         summary["s3Bucket"] = Record.Location.Bucket;

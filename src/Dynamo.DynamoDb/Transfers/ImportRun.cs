@@ -41,6 +41,7 @@ internal sealed class ImportRun
             () => Load(objects), _attempt.Cancel, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 #pragma warning restore RS0030
         await Save(fraction: 1);
+        Invariant.Holds(_reached.Files == objects.Count && _items.Count == 0, "An import writes all of its objects.");
         if (_reached.Errors is []) return TransferResult.Completed;
         var message = $"The files have {FileMessages.Count(_reached.Processed - _reached.Items, "error")}. "
             + (_reached.Items > 0 ? "The table has the valid items." : "No item is valid, so there is no table.")
@@ -57,6 +58,7 @@ internal sealed class ImportRun
             return TransferResult.Failed("S3NoSuchKey", $"No object starts with {_objects.Location}/{prefix}.");
         if (objects.Count > MaxObjects)
             return TransferResult.Failed("LimitExceeded", $"An import can have at most {MaxObjects} objects.");
+        objects.Sort(static (one, other) => string.CompareOrdinal(one.Key, other.Key));
         foreach (var listed in objects) ObjectStoreException.RequireKey(listed.Key);
         if (await FindUnfinishedExport(objects) is { } export)
             return TransferResult.Failed(

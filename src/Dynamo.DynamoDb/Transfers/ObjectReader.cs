@@ -7,7 +7,7 @@ namespace Dynamo.DynamoDb;
 internal sealed class ObjectReader(IObjectStore store, StoredObject listed, TimeProvider time, CancellationToken cancel)
     : IDisposable
 {
-    private const int RangeBytes = 8 << 20, MaxRetries = 6;
+    private const int RangeBytes = 8 << 20;
     private const string Damaged = "The compressed data is damaged or incomplete.";
 
     private ReadOnlyMemory<byte> _unread;
@@ -34,20 +34,15 @@ internal sealed class ObjectReader(IObjectStore store, StoredObject listed, Time
     }
 
     // A new attempt would start at the first byte, so a large object might never pass an unreliable link.
-    private async Task<byte[]> Fetch(int count)
-    {
-        for (var retries = 0; ; retries++)
+    private Task<byte[]> Fetch(int count) => RetryLoop.Run(
+        time, () => store.GetRange(listed, _fetched, count, cancel),
+        static error => error switch
         {
-            try
-            {
-                return await store.GetRange(listed, _fetched, count, cancel);
-            }
-            catch (ObjectStoreException error) when (error.Fault == ObjectFault.Unavailable && retries < MaxRetries)
-            {
-                await Task.Delay(TimeSpan.FromSeconds(1 << retries), time, cancel);
-            }
-        }
-    }
+            ObjectStoreException { Fault: ObjectFault.Unavailable } => 2 * RetryLoop.Limit,
+            ObjectStoreException { Fault: ObjectFault.Changed } => TimeSpan.Zero,
+            _ => null,
+        },
+        cancel);
 
     private int ReadStored(Memory<byte> buffer)
     {

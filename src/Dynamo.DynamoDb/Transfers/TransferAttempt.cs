@@ -3,8 +3,6 @@ namespace Dynamo.DynamoDb;
 /// <summary>One node's turn at a transfer. It ends when another node changes the record.</summary>
 internal sealed class TransferAttempt(DynamoDbService service, TransferRecord record, CancellationToken cancel)
 {
-    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(250);
-
     private readonly JobPace _pace = new(service.Store, JobPace.Prompt);
 
     public DynamoDbService Service => service;
@@ -44,6 +42,11 @@ internal sealed class TransferAttempt(DynamoDbService service, TransferRecord re
     /// <param name="fraction">The finished share, for the status, or null if it is unknown.</param>
     public async Task Save(TransferRecord reached, double? fraction = null)
     {
+        Invariant.Holds(Record.Result is null, "A transfer with a result makes no progress.");
+        Invariant.Holds(reached.Items <= reached.Processed, "A transfer writes only items that it has read.");
+        Invariant.Holds(
+            reached.Files >= Record.Files && reached.Processed >= Record.Processed, "A transfer never goes back.");
+        Invariant.Holds((Record.FileList ?? reached.FileList) == reached.FileList, "A transfer keeps its files.");
         await ReadTarget();
         Record =
             await Store.Write(reached with { Context = Record.Context, FailingSince = null });
@@ -58,19 +61,6 @@ internal sealed class TransferAttempt(DynamoDbService service, TransferRecord re
     /// <summary>Yields to clients.</summary>
     public Task EndPage() => _pace.EndPage(cancel);
 
-    /// <summary>Retries a step while a node restarts, because a new attempt would read its file again.</summary>
-    public async Task<T> Retry<T>(Func<Task<T>> step)
-    {
-        for (var startedAt = service.Time.GetTimestamp(); ;)
-        {
-            try
-            {
-                return await step();
-            }
-            catch (ApiException) when (service.Time.GetElapsedTime(startedAt) < JobClaim.Lifetime)
-            {
-                await Task.Delay(RetryDelay, service.Time, cancel);
-            }
-        }
-    }
+    /// <inheritdoc cref="JobRunner.Retry"/>
+    public Task<T> Retry<T>(Func<Task<T>> request) => service.Jobs.Retry(request, cancel);
 }

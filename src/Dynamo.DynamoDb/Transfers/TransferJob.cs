@@ -23,20 +23,9 @@ internal sealed class TransferJob(DynamoDbService service) : Job("An export or i
 
     /// <summary>Continues a transfer as far as possible, unless another node has claimed it.</summary>
     public Task Run(string name, string table, CancellationToken cancel) =>
-        JobClaim.Run(service.Store, TableStore.ClaimKey("transfer", name), async claim =>
-        {
-            // A slow upload can outlast the claim. If that is lost anyway, the record's version stops this attempt.
-            var work = Continue(name, TransferRecord.TargetOf(name, table), cancel);
-            while (!work.IsCompleted)
-            {
-                await work.WaitAsync(JobClaim.Lifetime / 6, service.Time, CancellationToken.None)
-                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                if (!work.IsCompleted)
-                    await ((Task)claim.Renew()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-
-            await work;
-        });
+        JobClaim.Run(
+            service.Store, TableStore.ClaimKey("transfer", name),
+            _ => Continue(name, TransferRecord.TargetOf(name, table), cancel));
 
     private static string CodeOf(ObjectFault fault) => fault switch
     {
@@ -88,7 +77,7 @@ internal sealed class TransferJob(DynamoDbService service) : Job("An export or i
             var since = attempt.Record.FailingSince ?? now;
 
             // Settings that have worked can fail for a while: during a rotation, or on one misconfigured node.
-            var isFinal = error.Fault is ObjectFault.Changed or ObjectFault.Rejected
+            var isFinal = error.Fault is ObjectFault.Changed or ObjectFault.Rejected or ObjectFault.Archived
                 || (error.Fault != ObjectFault.Unavailable && attempt.Record.FileList is null);
             if (isFinal || now - since >= GiveUpAfter)
                 return TransferResult.Failed(CodeOf(error.Fault), error.Message);

@@ -64,11 +64,13 @@ internal sealed class TransferStore(TableStore store)
     }
 
     /// <exception cref="TaskSupersededException">The record has changed since it was read.</exception>
-    public async Task<TransferRecord> Write(TransferRecord record) => await store.CompareAndSet(
-        KeyOf(record.Name), record.Context, StoredJson.Encode(record), record.EndedAt is null ? null : RecordLifetime)
-        is { } stored
-            ? record with { Context = stored.Context }
-            : throw new TaskSupersededException();
+    public async Task<TransferRecord> Write(TransferRecord record)
+    {
+        Invariant.Holds(record.EndedAt is null || record.Result is not null, "A transfer ends with a result.");
+        TimeSpan? ttl = record.EndedAt is null ? null : RecordLifetime;
+        var stored = await store.CompareAndSet(KeyOf(record.Name), record.Context, StoredJson.Encode(record), ttl);
+        return record with { Context = stored?.Context ?? throw new TaskSupersededException() };
+    }
 
     /// <summary>Updates the progress that the status shows.</summary>
     public async Task Report(string name, ReportedProgress progress)

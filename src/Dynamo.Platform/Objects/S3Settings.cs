@@ -14,6 +14,9 @@ internal sealed record S3Settings(Uri Endpoint)
     /// <summary>Whether the bucket is in the URL's path instead of its host name.</summary>
     public bool PathStyle { get; init; } = true;
 
+    /// <summary>The HTTP proxy, or null to connect directly.</summary>
+    public Uri? Proxy { get; init; }
+
     /// <summary>The certificate authorities to trust, or null for those of the system.</summary>
     public X509Certificate2Collection? Authorities { get; init; }
 
@@ -74,6 +77,10 @@ internal sealed record S3Settings(Uri Endpoint)
                 + $"or turn on {nameOf("credential-chain")}.");
         else if (id.Any(static c => c is <= ' ' or > '~'))
             errors.Add($"{nameOf(Id)} must have only printable ASCII characters, without spaces.");
+        Uri? proxy = null;
+        if (read("proxy") is [_, ..] proxyText && !(Uri.TryCreate(proxyText, UriKind.Absolute, out proxy)
+            && proxy is { Scheme: "http" or "https", PathAndQuery: "/", UserInfo: "" }))
+            errors.Add($"{nameOf("proxy")} must be a URL without a path or password, such as \"http://proxy:3128\".");
         var reason = "";
         var authorities = caFile.Length == 0 ? null : TrustedAuthorities.Open(caFile, out reason);
         if (caFile.Length > 0 && authorities is null) errors.Add($"{nameOf("ca-file")}: {caFile} {reason}.");
@@ -81,6 +88,7 @@ internal sealed record S3Settings(Uri Endpoint)
         {
             Region = region,
             PathStyle = pathStyle,
+            Proxy = proxy,
             Authorities = authorities?.Current,
             UsesCredentialChain = usesChain,
             KeyId = id,

@@ -39,10 +39,39 @@ internal sealed class OffsiteOperator(TableCluster cluster, RunJournal journal)
     };
 
     /// <summary>Restores all tables, and restarts a node meanwhile. Returns the result, or the rejection.</summary>
-    public async Task<(OffsiteRestoreState? Ended, string? Error)> Restore(string timeline, DateTimeOffset time)
+    public Task<(OffsiteRestoreState? Ended, string? Error)> Restore(string? timeline, DateTimeOffset time) =>
+        Restore("RestoreOffsite", NewRequest() with { Timeline = timeline, Time = time, SkipsUnprotected = true });
+
+    /// <summary>Repeats a failed restore without its damaged tables.</summary>
+    public Task<(OffsiteRestoreState? Ended, string? Error)> Salvage(OffsiteRestoreState failed)
     {
-        var request = NewRequest() with { Timeline = timeline, Time = time, SkipsUnprotected = true };
-        var response = await cluster.Insist("RestoreOffsite", BodyOf(request), ApiResponse.Invalid);
+        var request = failed.Request with { Id = NewRequest().Id, SkipsDamaged = true };
+        return Restore(request.Operation(), request);
+    }
+
+    /// <summary>Returns the names of the tables that are not being deleted.</summary>
+    public async Task<List<string>> Tables()
+    {
+        List<string> tables = [];
+        foreach (var listed in (await cluster.Insist("ListTables", new { })).Body.List("TableNames"))
+        {
+            var table = await cluster.Insist("DescribeTable", new Requests($"{listed}").Table(), ApiResponse.NotFound);
+            if (table.Body.Text("Table", "TableStatus") is not (null or "DELETING")) tables.Add($"{listed}");
+        }
+
+        return tables;
+    }
+
+    public async Task DeleteTables()
+    {
+        foreach (var table in await Tables())
+            await cluster.Insist("DeleteTable", new Requests(table).Table(), ApiResponse.NotFound);
+    }
+
+    private async Task<(OffsiteRestoreState? Ended, string? Error)> Restore(
+        string operation, OffsiteRestoreRequest request)
+    {
+        var response = await cluster.Insist(operation, BodyOf(request), ApiResponse.Invalid);
         if (!response.IsOk) return (null, $"{response}");
         if (cluster.Random.Chance(0.25))
         {

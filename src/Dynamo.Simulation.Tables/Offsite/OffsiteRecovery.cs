@@ -49,8 +49,12 @@ internal sealed class OffsiteRecovery(
     {
         var (first, last) = ($"{timeline.Id}/data/", $"{timeline.Id}/{commit.Manifest()}");
         var key = cluster.Pick([.. bucket.Objects.Keys.Where(key => bucket.Objects[key].Content.Length > 0)
+            .Where(static key => !key.EndsWith(Timeline.Copy, StringComparison.Ordinal))
             .Where(key => string.CompareOrdinal(key, first) > 0 && string.CompareOrdinal(key, last) <= 0)]);
-        if (cluster.Random.Chance(0.5)) bucket.Objects.Remove(key);
+        if (cluster.Random.Chance(0.3)) bucket.Objects.Remove($"timelines/{timeline.Id}");
+        if (cluster.Random.Chance(0.7)) bucket.Objects.Remove(key + Timeline.Copy);
+        if (cluster.Random.Chance(0.3)) bucket.Archived.Add(key);
+        else if (cluster.Random.Chance(0.5)) bucket.Objects.Remove(key);
         else bucket.Objects[key].Content[^1] ^= 1;
         return key;
     }
@@ -58,25 +62,29 @@ internal sealed class OffsiteRecovery(
     private async Task Restore(Timeline timeline, OffsiteCommit wanted, string? damaged)
     {
         var (ended, error) = await _operator.Restore(timeline.Id, wanted.Time);
-        List<string> tables = [];
-        foreach (var listed in (await cluster.Insist("ListTables", new { })).Body.List("TableNames"))
+        var salvages = damaged is not null && error?.Contains("--skip-damaged", StringComparison.Ordinal) == true;
+        if (salvages)
         {
-            var table = await cluster.Insist("DescribeTable", new Requests($"{listed}").Table(), ApiResponse.NotFound);
-            if (table.Body.Text("Table", "TableStatus") is not (null or "DELETING")) tables.Add($"{listed}");
+            journal.Situations.Add("a restore from a damaged backup");
+            (ended, error) = await _operator.Salvage(ended!);
+            journal.Report(CheckerName, error);
         }
+
+        var tables = await _operator.Tables();
 
         if (error is null)
         {
             var commit = ended!.Commit;
             var time = (commit.Time.ToUnixTimeMilliseconds() * 1000) - Epoch - cluster.ClockError - 1000;
-            if (!tables.Concat(ended.Skipped).Contains(Idle) || tables.Count != ended.Tables)
+            string[] named = [.. tables, .. ended.Skipped, .. ended.Damaged ?? []];
+            if (!named.Contains(Idle) || tables.Count != ended.Tables)
                 journal.Report(CheckerName, $"The restore of {commit} has only {string.Join(", ", tables)}.");
             await ledger.Check(cluster, tables, time, bucket.Objects[$"{timeline.Id}/{commit.Name()}"].At);
         }
         else if (damaged is not null && error.Contains(damaged, StringComparison.Ordinal) && tables is [])
         {
             journal.Situations.Add("a restore from a damaged backup");
-            if ((await OffsiteVerifier.Run(timeline)).Intact.Contains(ended!.Commit))
+            if ((await OffsiteVerifier.Run(timeline)).Intact.Contains(await PointAt(timeline, wanted.Time)))
                 journal.Report(CheckerName, $"The verification has missed that {damaged} is damaged.");
         }
         else if (ended is not null || !await IsEmpty(timeline, wanted.Time))
@@ -84,14 +92,16 @@ internal sealed class OffsiteRecovery(
             journal.Report(CheckerName, $"The restore of {wanted} has failed: {error}");
         }
 
-        foreach (var table in tables)
-            await cluster.Insist("DeleteTable", new Requests(table).Table(), ApiResponse.NotFound);
+        await _operator.DeleteTables();
     }
 
     // Skewed clocks can give a later round an earlier time.
+    private static async Task<OffsiteCommit> PointAt(Timeline timeline, DateTimeOffset time) =>
+        OffsitePoint.Among(await timeline.ListCommits()).Last(point => point.Time <= time);
+
     private static async Task<bool> IsEmpty(Timeline timeline, DateTimeOffset time)
     {
-        var commit = OffsitePoint.Among(await timeline.ListCommits()).Last(point => point.Time <= time);
+        var commit = await PointAt(timeline, time);
         return (await OffsitePoint.Read(timeline, commit)).Round.Tables.Values.All(static table => table.Base is null);
     }
 }

@@ -39,9 +39,10 @@ internal sealed class OffsiteRun
         _spare = new TableCluster(spare, mutant, output, "spare", _cluster) { Limits = limits };
         _cluster.Bucket = _spare.Bucket = _bucket = new SimulatedBucket(_cluster)
         {
+            SortsListings = random.Chance(0.3),
             Settings = new OffsiteSettings(ObjectLocation.Parse(SimulatedBucket.Location)!)
             {
-                BaseEvery = TimeSpan.FromSeconds(2 + random.Below(8)),
+                BaseEvery = TimeSpan.FromSeconds(random.Chance(0.2) ? 60 : 2 + random.Below(8)),
                 Retention = random.Chance(0.3) ? null : TimeSpan.FromSeconds(5 + random.Below(12)),
             },
         };
@@ -104,6 +105,8 @@ internal sealed class OffsiteRun
     private string? RunFaults()
     {
         _bucket.FaultRate = Random.Chance(0.5) ? 0.02 : 0;
+        _bucket.Misreads = _ => Random.Chance(_bucket.FaultRate);
+        if (Random.Chance(0.2)) StartWithin(Duration / 2, 1, FillAndPrune);
         StartWithin(Duration, Simulator.Environment.Operations, _ledger.RunOne);
         StartWithin(Duration, 5, _operator.IssueCommand);
         Simulator.After(Random.Below((int)(3 * Duration)), () => _bucket.DownUntil = _cluster.Now + (4 * Second));
@@ -112,7 +115,29 @@ internal sealed class OffsiteRun
         _faults.HealAll();
         return Random.Chance(0.5) ? null
             : _faults.AwaitRing(lastPauseEnd) ?? _faults.AwaitGroups() ?? _cluster.AwaitTasks()
-                ?? Await("the last restore point", Random.Chance(0.4) ? LoseData : _operator.Protect);
+                ?? Await("the last restore point", Random.Chance(0.4) ? LoseData : IdleAndProtect);
+    }
+
+    private async Task FillAndPrune()
+    {
+        _bucket.Capacity = _bucket.Objects.Count;
+        await _cluster.Delay(4 * Second);
+        _bucket.Capacity = int.MaxValue;
+        var store = _bucket.Connect(time: null).Open(_bucket.Settings.Location);
+        foreach (var id in await Timeline.ListIds(store, default))
+            await OffsitePruning.Run(await Timeline.Open(store, id, keys: null, default), _ledger.PickTime());
+    }
+
+    // Rounds are skipped in the pause, and must begin again for the write.
+    private async Task IdleAndProtect()
+    {
+        if (_bucket.Settings.BaseEvery.TotalMicroseconds > Duration)
+        {
+            await _cluster.Delay(Duration);
+            await _ledger.RunOne();
+        }
+
+        await _operator.Protect();
     }
 
     // A restore point after the loss would lack acknowledged writes.

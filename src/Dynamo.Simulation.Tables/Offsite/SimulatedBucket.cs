@@ -13,6 +13,22 @@ internal sealed class SimulatedBucket(TableCluster cluster)
 
     public double FaultRate { get; set; }
 
+    /// <summary>Returns whether a read of a key gets a 404 or a gateway's page instead of the object.</summary>
+    public Func<string, bool> Misreads { get; set; } = static _ => false;
+
+    /// <summary>Returns the error for a verb ("read" or "write") and a key, or null.</summary>
+    public Func<string, string, ObjectFault?> Rejects { get; set; } = static (_, _) => null;
+
+    /// <summary>The keys of the objects that have moved to an archive class.</summary>
+    public HashSet<string> Archived { get; } = [];
+
+    /// <summary>The number of objects from which writes fail.</summary>
+    public int Capacity { get; set; } = int.MaxValue;
+
+    public bool SortsListings { get; set; } = true;
+
+    public long Requests { get; private set; }
+
     public TimeSpan ExtraLatency { get; set; }
 
     public long DownUntil { get; set; }
@@ -21,14 +37,22 @@ internal sealed class SimulatedBucket(TableCluster cluster)
 
     public OffsiteSettings Settings { get; init; } = new(ObjectLocation.Parse(Location)!);
 
+    private TableCluster Cluster => cluster;
+
     private OffsiteMutant? Mutant => cluster.Mutant as OffsiteMutant;
 
-    /// <summary>Returns a process's access, or for null, access without delays and faults.</summary>
+    /// <summary>Returns a process's access, or for null, access without delays and random faults.</summary>
     public ObjectStorage Connect(TimeProvider? time) => new Connection(this, time) { Offsite = Settings };
 
     private async Task Request(TimeProvider? time, Action? write = null)
     {
-        if (time is null) return;
+        if (time is null)
+        {
+            write?.Invoke();
+            return;
+        }
+
+        Requests++;
         await Task.Delay(ExtraLatency + TimeSpan.FromMilliseconds(1 + cluster.Random.Below(20)), time);
         Mutant?.OnRequest(this, cluster.Now);
         if (cluster.Now < DownUntil || cluster.Random.Chance(FaultRate))
@@ -41,8 +65,17 @@ internal sealed class SimulatedBucket(TableCluster cluster)
         write?.Invoke();
     }
 
+    private void Admit(string verb, string key)
+    {
+        var fault = verb == "read" && Archived.Contains(key) ? ObjectFault.Archived
+            : verb == "write" && Objects.Count >= Capacity ? ObjectFault.Unavailable
+            : Rejects(verb, key);
+        if (fault is not null) throw new ObjectStoreException(fault.Value, $"Cannot {verb} {Location}/{key}: {fault}.");
+    }
+
     private void Store(string key, byte[] content)
     {
+        Archived.Remove(key);
         Objects[key] = (content, cluster.Now);
         UploadedBytes += key.Length + content.Length;
     }
@@ -52,10 +85,16 @@ internal sealed class SimulatedBucket(TableCluster cluster)
     {
         string IObjectStore.Location => Location;
 
+        public TimeProvider Time { get; } =
+            time ?? new VirtualTimeProvider(bucket.Cluster.Simulator, bucket.Cluster.Runtime, node: null);
+
         public override IObjectStore Open(ObjectLocation location, S3Headers? headers = null) => this;
 
-        public Task Put(string key, ReadOnlyMemory<byte> content, CancellationToken cancel) =>
-            bucket.Request(time, () => bucket.Store(key, content.ToArray()));
+        public async Task Put(string key, ReadOnlyMemory<byte> content, CancellationToken cancel)
+        {
+            bucket.Admit("write", key);
+            await bucket.Request(time, () => bucket.Store(key, content.ToArray()));
+        }
 
         public Task Delete(string key, CancellationToken cancel) => bucket.Request(time, () =>
         {
@@ -66,15 +105,21 @@ internal sealed class SimulatedBucket(TableCluster cluster)
         public async Task<byte[]?> Get(string key, CancellationToken cancel)
         {
             await bucket.Request(time);
-            return bucket.Objects.GetValueOrDefault(key).Content;
+            bucket.Admit("read", key);
+            if (time is null || !bucket.Misreads(key)) return bucket.Objects.GetValueOrDefault(key).Content;
+            return bucket.Cluster.Random.Chance(0.5) ? null : "<html>Please wait</html>"u8.ToArray();
         }
+
+        public IAsyncEnumerable<string> ListDirectories(CancellationToken cancel) =>
+            List("", cancel).Select(static found => found.Key.Split('/')[0]).Distinct();
 
         public async IAsyncEnumerable<StoredObject> List(
             string prefix, [EnumeratorCancellation] CancellationToken cancel)
         {
             await bucket.Request(time);
-            var keys = bucket.Objects.Keys.Where(key => key.StartsWith(prefix, StringComparison.Ordinal)).ToList();
-            foreach (var key in keys) yield return new StoredObject(key, 0, "", default);
+            var listed = bucket.Objects.Where(stored => stored.Key.StartsWith(prefix, StringComparison.Ordinal))
+                .OrderBy(stored => bucket.SortsListings ? 0 : StableHash.Of(stored.Key)).ToList();
+            foreach (var (key, found) in listed) yield return new StoredObject(key, found.Content.Length, "", default);
         }
     }
 }

@@ -1,7 +1,7 @@
 namespace Dynamo.Simulation.Tables;
 
-/// <summary>The clocks and timers of a simulated process.</summary>
-internal sealed class VirtualTimeProvider(Simulator simulator, SimulatedRuntime runtime, SimulatedNode node)
+/// <summary>The clocks and timers of a simulated process, or for null those of the operator.</summary>
+internal sealed class VirtualTimeProvider(Simulator simulator, SimulatedRuntime runtime, SimulatedNode? node)
     : TimeProvider
 {
     /// <summary>The source of an error of the wall clock that only the table layer sees.</summary>
@@ -11,8 +11,8 @@ internal sealed class VirtualTimeProvider(Simulator simulator, SimulatedRuntime 
 
     public override long GetTimestamp() => simulator.Now;
 
-    public override DateTimeOffset GetUtcNow() =>
-        DateTimeOffset.UnixEpoch + TimeSpan.FromMicroseconds(node.Clock.At(simulator.Now).Microseconds) + Offset();
+    public override DateTimeOffset GetUtcNow() => DateTimeOffset.UnixEpoch + Offset()
+        + TimeSpan.FromMicroseconds(node?.Clock.At(simulator.Now).Microseconds ?? Epoch + simulator.Now);
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
@@ -21,7 +21,7 @@ internal sealed class VirtualTimeProvider(Simulator simulator, SimulatedRuntime 
         return timer;
     }
 
-    private sealed class VirtualTimer(SimulatedRuntime runtime, SimulatedNode node, Action callback) : ITimer
+    private sealed class VirtualTimer(SimulatedRuntime runtime, SimulatedNode? node, Action callback) : ITimer
     {
         // Events cannot be removed from the queue, so those of earlier settings are ignored.
         private int _setting;

@@ -59,6 +59,7 @@ public sealed class ObjectStoreTests : IDisposable
         foreach (var key in keys) await store.Put(key, default, default);
         Assert.Equal(keys, await Keys("a"));
         Assert.Equal(keys[1..3], await Keys("a/"));
+        Assert.Equal("a", await store.ListDirectories(default).SingleAsync());
         Assert.Empty((await store.Get(keys[1], default))!);
 
         var content = new byte[8 << 20];

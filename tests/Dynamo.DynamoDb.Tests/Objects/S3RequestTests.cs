@@ -59,6 +59,42 @@ public sealed class S3RequestTests : IAsyncLifetime
         Assert.Equal(ObjectFault.NoSuchBucket, error.Fault);
     }
 
+    [Theory]
+    [InlineData(400, "ExpiredToken", "Unavailable")]
+    [InlineData(409, "OperationAborted", "Unavailable")]
+    [InlineData(403, "InvalidObjectState", "Archived")]
+    [InlineData(403, "AccessDenied", "AccessDenied")]
+    [InlineData(413, "EntityTooLarge", "Rejected")]
+    public async Task The_error_code_decides_whether_a_job_retries(int status, string code, string fault)
+    {
+        var store = Open(await Serve(http =>
+        {
+            http.Response.StatusCode = status;
+            return http.Response.WriteAsync($"<Error><Code>{code}</Code></Error>");
+        }));
+        Assert.Equal(fault, $"{(await Assert.ThrowsAsync<ObjectStoreException>(() => store.Get("k", default))).Fault}");
+    }
+
+    [Fact]
+    public async Task Requests_go_through_the_configured_proxy()
+    {
+        var server = await Serve(http => http.Response.WriteAsync("direct"));
+        var proxy = await Serve(http => http.Response.WriteAsync($"for {http.Request.Host}"));
+        Dictionary<string, string> variables = new()
+        {
+            ["DYNAMO_S3_ENDPOINT"] = $"{server.Endpoint}",
+            ["DYNAMO_S3_PROXY"] = $"{proxy.Endpoint}",
+            ["DYNAMO_S3_ACCESS_KEY_ID"] = "id",
+            ["DYNAMO_S3_SECRET"] = "secret",
+        };
+        var content = await Open(S3Settings.FromEnvironment(variables.GetValueOrDefault, out _)!).Get("key", default);
+        Assert.Equal($"for {server.Endpoint.Authority}", System.Text.Encoding.ASCII.GetString(content!));
+
+        variables["DYNAMO_S3_PROXY"] = "localhost:3128";
+        Assert.Null(S3Settings.FromEnvironment(variables.GetValueOrDefault, out var error));
+        Assert.Contains("DYNAMO_S3_PROXY must be a URL", error, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_redirect_is_not_followed()
     {

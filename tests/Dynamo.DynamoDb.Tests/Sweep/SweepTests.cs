@@ -353,7 +353,7 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
         });
         using var stop = new CancellationTokenSource();
         var service = new DynamoDbService(port, _time, NullLogger.Instance, DefaultLimit);
-        var sweep = new JobRunner(service.Catalog, (_, _, _) => warnings++).Run(TableJobs.Of(service), stop.Token);
+        var sweep = new JobRunner(service.Catalog, (_, _, _, _) => warnings++).Run(TableJobs.Of(service), stop.Token);
 
         await Eventually("several polls have passed", () => _time.GetUtcNow() - DateTimeOffset.UtcNow > TimeSpan.FromMinutes(3));
         await stop.CancelAsync();

@@ -115,7 +115,7 @@ public sealed class InterruptedTransferTests : RecoveryTest, IDisposable
         await Assert.ThrowsAsync<ObjectStoreException>(() => Run(arn, ahead: TimeSpan.FromMinutes(30)));
         Assert.Equal("IN_PROGRESS", (await Describe(arn)).Text("ExportStatus"));
         var poll = new JobPoll(Catalog, default);
-        Assert.DoesNotContain((await new FillJob(Node.Service).Due(poll))!, step => step.Table == table);
+        Assert.DoesNotContain((await new FillJob(Node.Service).Due(poll))!, step => step.Subject == table);
         await Run(arn, ahead: TimeSpan.FromMinutes(61));
         Assert.Equal("S3Error", (await Describe(arn)).Text("FailureCode"));
         Assert.True(await Catalog.ListAll(table) is [{ Holds.IsEmpty: true }, { KeepsItems: false }]);

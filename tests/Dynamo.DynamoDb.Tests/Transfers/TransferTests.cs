@@ -18,6 +18,25 @@ public sealed class TransferTests(TransferCluster cluster) : IClassFixture<Trans
     [Fact]
     public Task An_export_of_an_earlier_time_can_be_imported() => RoundTrip(cluster);
 
+    [Fact]
+    public async Task A_leading_slash_in_a_prefix_is_dropped()
+    {
+        var own = new TransferCluster { Level = Core.FormatLevel.Newest };
+        await own.InitializeAsync();
+        try
+        {
+            var export = await own.Export(new() { TableArn = await own.CreateTable("a=1"), S3Prefix = "/daily" });
+            Assert.StartsWith("daily/AWSDynamoDB/", export.ExportManifest, StringComparison.Ordinal);
+            var directory = export.ExportManifest[..export.ExportManifest.LastIndexOf('/')];
+            await own.Import(ImportOf($"/{directory}/data/", "imported"));
+            Assert.Equal("a=1", await own.Items("imported"));
+        }
+        finally
+        {
+            await own.DisposeAsync();
+        }
+    }
+
     [S3ServerFact]
     public async Task An_export_to_an_S3_server_can_be_imported()
     {

@@ -63,6 +63,7 @@ internal sealed class JournalSegments(ConsensusNode node, long first)
     /// <summary>Returns the accepts of a closed segment, or null if they cannot be read.</summary>
     public ImmutableArray<KeyBallot>? Read(long position)
     {
+        Invariant.Holds(position >= First && position < End, "A reader's segments are closed and retained.");
         var segment = _closed[(int)(position - First)];
         var bytes = segment.Bytes ?? CleanStop.TryRead(node.Store, MetadataName(segment.Slot)).GetValueOrDefault().Span;
         if (segment.Bytes is null && StableHash.Of(bytes) != segment.Hash) return null;
@@ -74,6 +75,7 @@ internal sealed class JournalSegments(ConsensusNode node, long first)
 
     public void DropBefore(long position)
     {
+        Invariant.Holds(position <= End, "The open segment is never dropped.");
         var count = (int)(position - First);
         if (count <= 0) return;
         foreach (var segment in _closed.Take(Math.Min(count, _stored))) Release(segment.Slot);
@@ -90,6 +92,7 @@ internal sealed class JournalSegments(ConsensusNode node, long first)
         for (; FirstInMemory < position; _stored++)
         {
             var (segment, slot) = (_closed[_stored], _free.Count > 0 ? _free.Min : _slots++);
+            Invariant.Holds(segment.Bytes is not null, "The stored segments precede those in memory.");
             _free.Remove(slot);
             _stale.Remove(slot);
             changes.Add(new StoreChange.PutCell(MetadataName(slot), segment.Bytes));
@@ -110,6 +113,7 @@ internal sealed class JournalSegments(ConsensusNode node, long first)
         }
 
         var slots = _stale.Take(SlotsPerSweep).ToList();
+        Invariant.Holds(slots.TrueForAll(_free.Contains), "A sweep empties no slot that holds a segment.");
         _stale.ExceptWith(slots);
         return [.. slots.Select(static slot => new StoreChange.PutCell(MetadataName(slot), default))];
     }
@@ -145,6 +149,7 @@ internal sealed class JournalSegments(ConsensusNode node, long first)
 
     private void Release(int slot)
     {
+        Invariant.Holds(slot < _slots && !_free.Contains(slot), "A slot holds one segment at a time.");
         _free.Add(slot);
         _stale.Add(slot);
     }

@@ -28,6 +28,7 @@ internal sealed record SavedGroup(
 
     public void Write(WireWriter to)
     {
+        Invariant.Holds(!NeedsScan || (Keys.IsEmpty && Expiries.IsEmpty), "A group saves all of its keys or none.");
         to.Bool(NeedsScan);
         to.Signed(RescanAt.Microseconds);
         WireCodec.Keys(to, Keys);

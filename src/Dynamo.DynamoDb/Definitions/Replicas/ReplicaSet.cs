@@ -15,6 +15,9 @@ internal sealed record ReplicaSet(ulong Id, ulong Self, ImmutableArray<Replica> 
     /// <summary>The protocol level of versions for single settings, of overrides, and of single TTL records.</summary>
     public const int MergeLevel = 10;
 
+    /// <summary>The protocol level from which a replica announces its writes, so that peers need not poll.</summary>
+    public const int AnnounceLevel = 11;
+
     public const int MaxReplicas = 5;
 
     /// <summary>A time that no removed marker exceeds. A write of a key without a stamp must exceed it.</summary>
@@ -66,6 +69,9 @@ internal sealed record ReplicaSet(ulong Id, ulong Self, ImmutableArray<Replica> 
 
     /// <summary>Returns whether every replica keeps <see cref="Versions"/>.</summary>
     public bool MergesBySetting() => Peers().Append(Local()).All(static member => member.Level >= MergeLevel);
+
+    /// <summary>Returns whether all replicas have reached the <see cref="AnnounceLevel"/>.</summary>
+    public bool AnnouncesWrites() => Peers().Append(Local()).All(static member => member.Level >= AnnounceLevel);
 
     /// <summary>Returns whether the local replica lacks items that the table had when it was added.</summary>
     public bool IsPartial() => IsAbandoned || Local().State < ReplicaState.Active;

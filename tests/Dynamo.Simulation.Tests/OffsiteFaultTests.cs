@@ -1,0 +1,307 @@
+using System.Text.RegularExpressions;
+using Dynamo.DynamoDb;
+using Dynamo.Telemetry;
+using Xunit.Abstractions;
+using static Dynamo.Simulation.Tables.OffsiteLedger;
+
+namespace Dynamo.Simulation.Tests;
+
+/// <summary>Off-site backups of three tables with bases, on storage that misbehaves.</summary>
+[Trait("Speed", "Slow")]
+public sealed class OffsiteFaultTests(ITestOutputHelper output)
+{
+    private const long Minute = 60_000_000;
+
+    private static readonly string[] All = [Idle, Left, Right];
+
+    private readonly RunJournal _journal = new();
+    private TableCluster _cluster = null!;
+    private OffsiteOperator _operator = null!;
+    private OffsiteLedger _ledger = null!;
+    private string _leftId = "";
+
+    private SimulatedBucket Bucket => _cluster.Bucket!;
+
+    private DynamoDbService Service => ((TableProcess)_cluster.Simulator.Nodes[0].Layer!).Service;
+
+    private string LeftBase => Bucket.Objects.Keys.First(key => key.Contains(_leftId));
+
+    [Fact]
+    public void Unsorted_listings_do_not_change_the_restore_point() => Run(async () =>
+    {
+        await BackUpAndLose();
+        var (sorted, _) = await Restore();
+        await _operator.DeleteTables();
+        Bucket.SortsListings = false;
+        Assert.Equal(sorted!.Commit, (await Restore()).Ended?.Commit);
+        await Expect(All);
+    });
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(10)]
+    public void Wrong_responses_to_reads_are_not_taken_for_damage(int perObject) => Run(async () =>
+    {
+        await BackUpAndLose();
+        Dictionary<string, int> reads = [];
+        Bucket.Misreads = key => (reads[key] = reads.GetValueOrDefault(key) + 1) <= perObject;
+        Assert.Null((await Restore()).Error);
+        await Expect(All);
+    });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_missing_or_archived_base_costs_only_its_table(bool isArchived) => Run(async () =>
+    {
+        await BackUpAndLose();
+        var key = LeftBase;
+        Assert.True(isArchived ? Bucket.Archived.Add(key) : Bucket.Objects.Remove(key));
+        var (failed, error) = await Restore();
+        Assert.Matches($"{key} is {(isArchived ? "in an archive" : "missing")}.* affects left. .*skip-damaged", error);
+        Assert.Null((await _operator.Salvage(failed!)).Error);
+        await Expect([Idle, Right]);
+    });
+
+    [Fact]
+    public void A_live_cluster_replaces_an_archived_base() => Run(async () =>
+    {
+        await _operator.Protect();
+        Bucket.Archived.Add(LeftBase);
+        await (await Service.Offsite.ReadState())!.Change(Service.Store, static old => old with { VerifiedAt = null });
+        await _cluster.Delay(Minute);
+        Assert.Contains("archive", (await Status()).Error);
+        await BackUpAndLose();
+        Assert.Null((await Restore()).Error);
+        await Expect(All);
+    });
+
+    [Theory]
+    [InlineData("read")]
+    [InlineData("write")]
+    public void A_base_that_cannot_be_read_or_written_is_reported_until_it_can(string denied) => Run(async () =>
+    {
+        var fault = denied == "read" ? ObjectFault.AccessDenied : ObjectFault.Rejected;
+        Bucket.Rejects = (verb, key) => verb == denied && key.Contains(_leftId) ? fault : null;
+        await _operator.Start();
+        await _cluster.Delay(4 * Minute);
+        var status = await Status();
+        Assert.Contains($"Cannot {denied}", status.Error);
+        Assert.Contains(_leftId, status.Problem);
+        Assert.DoesNotContain(Right, status.Unprotected);
+        Assert.NotNull(Assert.Single(await TaskSummaries.Read(Service.Store, [])).FailingSince);
+
+        Bucket.Rejects = static (_, _) => null;
+        await _cluster.Delay(Minute / 2);
+        Assert.Null((await Status()).Problem);
+        Assert.Empty(await TaskSummaries.Read(Service.Store, []));
+    });
+
+    [Fact]
+    public void A_timeline_without_its_marker_is_restored() => Run(async () =>
+    {
+        await BackUpAndLose();
+        Bucket.Objects.Remove(Bucket.Objects.Keys.Single(static key => key.Contains("timelines/")));
+        Assert.Null((await Restore()).Error);
+        await Expect(All);
+    });
+
+    [Theory]
+    [InlineData(false, true)]
+    [InlineData(true, true)]
+    [InlineData(false, false)]
+    public void Without_any_one_object_a_restore_is_right_or_names_the_way_on(bool alters, bool hasCopies) => Run(
+        async () =>
+        {
+            await BackUpAndLose();
+            foreach (var key in Bucket.Objects.Keys.Where(key => !hasCopies && key.Contains(Timeline.Copy)).ToList())
+                Bucket.Objects.Remove(key);
+            List<string> results = [];
+            foreach (var (key, intact) in Bucket.Objects.ToList())
+            {
+                if (alters) Bucket.Objects[key] = ([.. intact.Content.Select(static b => (byte)(b ^ 1))], intact.At);
+                else Bucket.Objects.Remove(key);
+                results.Add(await FollowAdvice());
+                Bucket.Objects[key] = intact;
+                await _operator.DeleteTables();
+            }
+
+            output.WriteLine(string.Join(", ", results.CountBy(static result => result)));
+            Assert.Equal(["earlier", "others", "whole"], results.Distinct().Order());
+        });
+
+    [Fact]
+    public void Pruning_frees_full_storage_and_the_backups_continue() => Run(async () =>
+    {
+        for (var i = 0; i < 4; i++) await _operator.Protect();
+        Bucket.Capacity = Bucket.Objects.Count;
+        await _ledger.AddNew(Left);
+        await _operator.Until(static status => status.Error is not null);
+        var timeline = await Service.Offsite.Open((await Status()).Timeline!, default);
+
+        Bucket.Archived.Add(LeftBase);
+        await Assert.ThrowsAsync<OffsiteException>(() => OffsitePruning.Run(timeline, DateTimeOffset.MaxValue));
+        Assert.Equal(Bucket.Capacity, Bucket.Objects.Count);
+        Bucket.Archived.Clear();
+        await OffsitePruning.Run(timeline, DateTimeOffset.MaxValue);
+
+        await _operator.Protect();
+        await Lose();
+        Assert.Empty((await OffsiteVerifier.Run(timeline)).Damage);
+        Assert.Null((await Restore()).Error);
+        await Expect(All);
+    });
+
+    [Fact]
+    public void A_catch_up_round_continues_after_a_restart() => Run(async () =>
+    {
+        await _operator.Protect();
+        var uploads = 0;
+        Bucket.DownUntil = long.MaxValue;
+        await Task.WhenAll(Enumerable.Range(0, 90).Select(i => _ledger.AddNew(All[i % 3])));
+
+        // No attempt stores more than two objects with changes.
+        Bucket.Rejects = (verb, key) =>
+            verb == "write" && key.Contains("-changes-") && ++uploads % 3 == 0 ? ObjectFault.Rejected : null;
+        Bucket.DownUntil = 0;
+        await _cluster.Until(() => Task.FromResult(uploads >= 3));
+        _cluster.Simulator.Kill(_cluster.Simulator.Nodes[0]);
+        _cluster.Simulator.Start(_cluster.Simulator.Nodes[0]);
+        await _cluster.Delay(3 * Minute);
+        Assert.Null((await Status()).Error);
+        await Lose();
+        Assert.Null((await Restore()).Error);
+        await Expect(All);
+    });
+
+    [Fact]
+    public void A_base_shows_its_progress() => Run(async () =>
+    {
+        for (var i = 0; i < 20; i++) await _ledger.AddNew(Left);
+        Bucket.Rejects = (_, key) =>
+            key.Contains(_leftId) && Bucket.Objects.Keys.Any(k => k.Contains(_leftId)) ? ObjectFault.Rejected : null;
+        await _operator.Start();
+        await _cluster.Delay(2 * Minute);
+        Assert.Matches(@"The base of left is [1-9]\d% uploaded", string.Join(' ', (await Status()).Lines));
+    });
+
+    [Fact]
+    public void An_idle_cluster_makes_few_requests_and_protects_its_next_write_within_a_minute() => Run(async () =>
+    {
+        await _operator.Protect();
+        await _cluster.Delay(2 * Minute);
+        var before = Bucket.Requests;
+        await _cluster.Delay(36 * Minute);
+        var perMonth = (Bucket.Requests - before) * 40 * 30;
+        output.WriteLine($"{perMonth} requests a month");
+        Assert.InRange(perMonth, 1, 140_000);
+        var status = await Status();
+        Assert.InRange(status.SecondsSince(status.RestorePoint)!.Value, 0, 30);
+
+        await _ledger.AddNew(Left);
+        await _cluster.Delay(Minute * 3 / 4);
+        await Lose();
+        Assert.Null((await Restore()).Error);
+        await Expect(All);
+    });
+
+    [Fact]
+    public void At_level_10_nothing_new_is_stored_and_the_advice_needs_no_new_option() => Run(
+        async () =>
+        {
+            await BackUpAndLose();
+            Bucket.Objects.Remove(LeftBase);
+            var (failed, error) = await Restore();
+            Assert.Contains("other tables with --table", error);
+            Assert.Contains("0.9.0", (await _operator.Salvage(failed!)).Error);
+            var states = (await Service.Store.List("offsite"))
+                .Select(static row => System.Text.Encoding.UTF8.GetString(row.Found.Siblings[0].Value!.Body.Span));
+            Assert.DoesNotMatch(
+                "copy|checkpoint|idle_until|wanted_round|lineage|disabled_ttl|skips_damaged",
+                string.Join(' ', Bucket.Objects.Keys.Concat(states)));
+        },
+        level: 10);
+
+    // Knows only what the errors tell an operator.
+    private async Task<string> FollowAdvice()
+    {
+        var (ended, error) = await Restore();
+        if (error is null)
+        {
+            await Expect(All);
+            return "whole";
+        }
+
+        Assert.Empty(await _operator.Tables());
+        if (error.Contains("--skip-damaged"))
+        {
+            Assert.Null((await _operator.Salvage(ended!)).Error);
+            await Expect([.. All.Except(Regex.Match(error, @"It affects (.*?)\.").Groups[1].Value.Split(", "))]);
+            return "others";
+        }
+
+        Assert.Matches(@"--time \S+Z", error);
+        var time = DateTimeOffset.Parse(Regex.Match(error, @"--time (\S+Z)").Groups[1].Value, null);
+        Assert.Null((await _operator.Restore(null, time)).Error);
+        await Expect(All, (time.ToUnixTimeMilliseconds() * 1000) - SimulatedTime.Epoch - 1000);
+        return "earlier";
+    }
+
+    private async Task<OffsiteSummary> Status()
+    {
+        OffsiteSummary? read = null;
+        await _operator.Until(status => (read = status) is not null);
+        return read!;
+    }
+
+    private Task<(OffsiteRestoreState? Ended, string? Error)> Restore() =>
+        _operator.Restore(null, DateTimeOffset.MaxValue);
+
+    private async Task BackUpAndLose()
+    {
+        await _operator.Protect();
+        for (var i = 0; i < 12; i++)
+        {
+            await _ledger.RunOne();
+            await _cluster.Delay(Minute / 12);
+        }
+
+        await _cluster.Delay(Minute * 2 / 3);
+        await Lose();
+    }
+
+    private async Task Lose()
+    {
+        await _cluster.Insist("StopOffsite", new { });
+        await _operator.DeleteTables();
+    }
+
+    private async Task Expect(string[] tables, long? writesBefore = null)
+    {
+        Assert.Equal(tables, await _operator.Tables());
+        await _ledger.Check(_cluster, [.. tables], writesBefore ?? _cluster.Now, _cluster.Now);
+        Assert.Empty(_journal.Verdict.Findings);
+    }
+
+    private void Run(Func<Task> test, int level = FormatLevel.Newest) => Assert.True(SimulatedRuntime.OnOwnThread(() =>
+    {
+        var environment = ScaleCluster.EnvironmentOf(seed: 1, nodes: 1);
+        environment = environment with { Partitions = 8, Settings = environment.Settings with { FormatLevel = level } };
+        _cluster = new TableCluster(environment) { Limits = new JobLimits(PageSize: 4, SmallTableItems: 2) };
+        _cluster.Bucket = new SimulatedBucket(_cluster);
+        _operator = new OffsiteOperator(_cluster, _journal);
+        _ledger = new OffsiteLedger(_cluster, _journal);
+        _cluster.Simulator.StartAll();
+        var running = FillAndTest();
+        _cluster.Simulator.Run(60 * Minute, () => running.IsCompleted);
+        return running.Exception is { } failure ? throw failure : running.IsCompleted;
+
+        async Task FillAndTest()
+        {
+            foreach (var table in All) await _operator.Create(table);
+            foreach (var table in All) await _ledger.AddNew(table);
+            _leftId = (await Service.Catalog.Describe(Left)).Id;
+            await test();
+        }
+    }), "It hangs.");
+}
