@@ -113,7 +113,9 @@ public sealed class OffsiteFaultTests(ITestOutputHelper output)
     public void Without_any_one_object_a_restore_is_right_or_names_the_way_on(bool alters, bool hasCopies) => Run(
         async () =>
         {
-            await BackUpAndLose();
+            await BackUpAndLose(lastPause: 0);
+            var newest = (await Restore()).Ended!.Commit.Time;
+            await _operator.DeleteTables();
             foreach (var key in Bucket.Objects.Keys.Where(key => !hasCopies && key.Contains(Timeline.Copy)).ToList())
                 Bucket.Objects.Remove(key);
             List<string> results = [];
@@ -121,7 +123,7 @@ public sealed class OffsiteFaultTests(ITestOutputHelper output)
             {
                 if (alters) Bucket.Objects[key] = ([.. intact.Content.Select(static b => (byte)(b ^ 1))], intact.At);
                 else Bucket.Objects.Remove(key);
-                results.Add(await FollowAdvice());
+                results.Add(await FollowAdvice(newest));
                 Bucket.Objects[key] = intact;
                 await _operator.DeleteTables();
             }
@@ -156,18 +158,23 @@ public sealed class OffsiteFaultTests(ITestOutputHelper output)
     public void A_catch_up_round_continues_after_a_restart() => Run(async () =>
     {
         await _operator.Protect();
-        var uploads = 0;
+        List<long> uploads = [];
         Bucket.DownUntil = long.MaxValue;
         await Task.WhenAll(Enumerable.Range(0, 90).Select(i => _ledger.AddNew(All[i % 3])));
 
-        // No attempt stores more than two objects with changes.
+        // The storage takes two objects with changes a minute, which is too few for one attempt.
         Bucket.Rejects = (verb, key) =>
-            verb == "write" && key.Contains("-changes-") && ++uploads % 3 == 0 ? ObjectFault.Rejected : null;
+        {
+            if (verb != "write" || !key.Contains("-changes-")) return null;
+            if (uploads.Count(at => _cluster.Now - at < Minute) == 2) return ObjectFault.Unavailable;
+            uploads.Add(_cluster.Now);
+            return null;
+        };
         Bucket.DownUntil = 0;
-        await _cluster.Until(() => Task.FromResult(uploads >= 3));
+        await _cluster.Until(() => Task.FromResult(uploads.Count >= 3));
         _cluster.Simulator.Kill(_cluster.Simulator.Nodes[0]);
         _cluster.Simulator.Start(_cluster.Simulator.Nodes[0]);
-        await _cluster.Delay(3 * Minute);
+        await _cluster.Delay(10 * Minute);
         Assert.Null((await Status()).Error);
         await Lose();
         Assert.Null((await Restore()).Error);
@@ -223,12 +230,12 @@ public sealed class OffsiteFaultTests(ITestOutputHelper output)
         level: 10);
 
     // Knows only what the errors tell an operator.
-    private async Task<string> FollowAdvice()
+    private async Task<string> FollowAdvice(DateTimeOffset newest)
     {
         var (ended, error) = await Restore();
         if (error is null)
         {
-            await Expect(All);
+            await Expect(All, newest);
             return "whole";
         }
 
@@ -236,14 +243,15 @@ public sealed class OffsiteFaultTests(ITestOutputHelper output)
         if (error.Contains("--skip-damaged"))
         {
             Assert.Null((await _operator.Salvage(ended!)).Error);
-            await Expect([.. All.Except(Regex.Match(error, @"It affects (.*?)\.").Groups[1].Value.Split(", "))]);
+            var affected = Regex.Match(error, @"It affects (.*?)\.").Groups[1].Value.Split(", ");
+            await Expect([.. All.Except(affected)], newest);
             return "others";
         }
 
         Assert.Matches(@"--time \S+Z", error);
         var time = DateTimeOffset.Parse(Regex.Match(error, @"--time (\S+Z)").Groups[1].Value, null);
         Assert.Null((await _operator.Restore(null, time)).Error);
-        await Expect(All, (time.ToUnixTimeMilliseconds() * 1000) - SimulatedTime.Epoch - 1000);
+        await Expect(All, time);
         return "earlier";
     }
 
@@ -257,7 +265,7 @@ public sealed class OffsiteFaultTests(ITestOutputHelper output)
     private Task<(OffsiteRestoreState? Ended, string? Error)> Restore() =>
         _operator.Restore(null, DateTimeOffset.MaxValue);
 
-    private async Task BackUpAndLose()
+    private async Task BackUpAndLose(long lastPause = Minute * 2 / 3)
     {
         await _operator.Protect();
         for (var i = 0; i < 12; i++)
@@ -266,7 +274,7 @@ public sealed class OffsiteFaultTests(ITestOutputHelper output)
             await _cluster.Delay(Minute / 12);
         }
 
-        await _cluster.Delay(Minute * 2 / 3);
+        await _cluster.Delay(lastPause);
         await Lose();
     }
 
@@ -276,8 +284,9 @@ public sealed class OffsiteFaultTests(ITestOutputHelper output)
         await _operator.DeleteTables();
     }
 
-    private async Task Expect(string[] tables, long? writesBefore = null)
+    private async Task Expect(string[] tables, DateTimeOffset? point = null)
     {
+        var writesBefore = ((point?.ToUnixTimeMilliseconds() - 1) * 1000) - SimulatedTime.Epoch;
         Assert.Equal(tables, await _operator.Tables());
         await _ledger.Check(_cluster, [.. tables], writesBefore ?? _cluster.Now, _cluster.Now);
         Assert.Empty(_journal.Verdict.Findings);
