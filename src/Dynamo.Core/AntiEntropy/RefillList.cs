@@ -2,6 +2,7 @@ namespace Dynamo.Core;
 
 /// <summary>The exchanges that refill a store that started empty: each replica with each other owner.</summary>
 /// <remarks>
+/// After a raised n_val, only the replicas that have gained keys are compared.
 /// An unreachable owner is skipped if the replica has been compared with an owner that was not refilling itself.
 /// If all owners are refilling, as in a new cluster, every one of them must be compared.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.7.
@@ -15,6 +16,10 @@ internal sealed class RefillList
     private readonly SortedSet<(PartitionId Partition, int NVal)> _filled = [];
     private Ring? _ring;
     private NValSet _nVals;
+    private (bool IsUnfilled, ulong? Raise) _reason;
+
+    /// <summary>A number that changes when the refill starts over, so that earlier exchanges prove nothing.</summary>
+    public int Attempt { get; private set; }
 
     /// <summary>The time at which <see cref="OnTime"/> must be called.</summary>
     public Instant RetryAt { get; private set; } = Instant.Never;
@@ -22,8 +27,8 @@ internal sealed class RefillList
     /// <summary>Applies a new cluster view. Refilling waits for a restore, so its rows reach other owners.</summary>
     public void OnView(ClusterView view, bool isRestoring, Instant now)
     {
-        if (isRestoring
-            || view is not { SelfIndex: >= 0, Rings: { IsUnfilled: true, IsAsking: false, TakesPart: true } })
+        if (isRestoring || view is not { SelfIndex: >= 0, Rings: { IsAsking: false, TakesPart: true } rings }
+            || (rings.Raise is { } raise ? raise.Unaware.Any(view.IsReachable) : !rings.IsUnfilled))
         {
             (_ring, RetryAt) = (null, Instant.Never);
             return;
@@ -32,11 +37,14 @@ internal sealed class RefillList
         // A peer may have become reachable.
         RetryAt = now;
         var nVals = view.Buckets.NVals;
-        if (ReferenceEquals(_ring, view.Ring) && _nVals == nVals) return;
-        (_ring, _nVals) = (view.Ring, nVals);
+        var reason = (rings.IsUnfilled, rings.Raise?.Id);
+        if (ReferenceEquals(_ring, view.Ring) && _nVals == nVals && _reason == reason) return;
+        (_ring, _nVals, _reason) = (view.Ring, nVals, reason);
+        Attempt++;
         _filled.Clear();
         _pending.Clear();
-        _pending.UnionWith(SyncPair.Of(view));
+        _pending.UnionWith(
+            SyncPair.Of(view).Where(pair => rings.IsUnfilled || rings.Raise!.IsNewOwner(view, pair.Partition)));
     }
 
     /// <summary>Returns whether a pair has yet to be compared.</summary>
@@ -63,6 +71,6 @@ internal sealed class RefillList
             isComplete &= !isReachable && _filled.Contains((pair.Partition, pair.NVal));
         }
 
-        if (isComplete) effects.Send(view.Self, new StoreFilled());
+        if (isComplete) effects.Send(view.Self, new StoreFilled { Raise = _reason.Raise });
     }
 }

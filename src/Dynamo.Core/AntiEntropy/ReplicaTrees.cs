@@ -230,7 +230,10 @@ public sealed partial class ReplicaTrees(
             else for (var i = 0; i < sums.Length; i++) hashes.Add(unchecked(sums[i] + localOnly.Children(get.Level, node)[i]));
         }
 
-        return new TreeGetReply(get.Id, TreeStatus.Ready, hashes.DrainToImmutable()) { IsUnfilled = _view.Rings is { IsUnfilled: true } };
+        return new TreeGetReply(get.Id, TreeStatus.Ready, hashes.DrainToImmutable())
+        {
+            IsUnfilled = _view.Rings is { IsUnfilled: true } || _view.Rings?.Raise?.IsNewOwner(_view, partition) == true,
+        };
     }
 
     // An empty partition needs no build, because all of its hashes are 0.

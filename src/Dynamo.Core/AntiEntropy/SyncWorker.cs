@@ -35,6 +35,7 @@ public sealed class SyncWorker : INodeMachine
     private double _tokens;
     private long _recordBytes;
     private Instant _resumeAt = Instant.Never;
+    private int _refillAttempt;
     private int _repairPairs;
     private int _reportedTransfersLeft;
     private bool _isRestoring;
@@ -213,6 +214,7 @@ public sealed class SyncWorker : INodeMachine
                 CopyAbove = CopyThresholdOf(pair),
             };
             _timeoutAt = now + ResponseTimeout;
+            _refillAttempt = _refills.Attempt;
             _exchange.Start(effects);
         }
         else if (now >= _timeoutAt)
@@ -330,7 +332,8 @@ public sealed class SyncWorker : INodeMachine
         var nothingLeft = end == SyncEnd.Done && exchange is { IsComparison: true } && exchange.Differing == exchange.Repaired;
         // A handover fetches nothing, so it must not complete a replica that the node has gained again meanwhile.
         nothingLeft &= !exchange.IsHandover || IsHandover(exchange.Pair);
-        if (nothingLeft) _refills.OnCompared(exchange.Pair, exchange.IsPeerRefilling, now);
+        if (nothingLeft && _refillAttempt == _refills.Attempt)
+            _refills.OnCompared(exchange.Pair, exchange.IsPeerRefilling, now);
         if (nothingLeft) _copies.OnCompared(exchange.Pair);
         var isTransfer = _transfers.Contains(exchange.Pair);
         if (_transfers.OnEnded(_view!, exchange.Pair, nothingLeft, effects)) _schedule.Hurry(exchange.Pair, now + RetryDelay);

@@ -64,6 +64,9 @@ public sealed record RingState(
     /// <remarks>A key missing here may exist elsewhere, as after a disk loss or briefly in a new cluster.</remarks>
     public bool IsUnfilled { get; init; }
 
+    /// <summary>The raised n_vals for which this node is refilling, or null.</summary>
+    internal NValRaise? Raise { get; init; }
+
     /// <summary>Whether this node participates in the settled ring or a pending one, and may store records.</summary>
     /// <remarks>Rows stored before the node knows of its join would belong to no membership epoch.</remarks>
     public bool TakesPart { get; init; } = true;

@@ -298,7 +298,12 @@ internal sealed class ConsensusMachine : INodeMachine
         _node.Stalled.Replace(old.Stalled);
         _node.Unpublished.Replace(old.Unpublished);
         _groups = new GroupTable(_node, oldGroups.DamageReports);
-        if (_node.Guard!.IsCleared) _groups.WakeAfter(ReloadDelay);
+        if (!_node.Guard!.IsCleared) return;
+        _groups.WakeAfter(ReloadDelay);
+
+        // A probe makes the peers keep their journals. While writes fail, the groups may never load to send theirs.
+        foreach (var peer in _node.View.Peers.Where(_node.IsReachable))
+            _node.Send(peer, new VoterProbe(RequestId.None, _node.Session));
     }
 
     private void OnCall(NodeId from, ConsistentCall call)

@@ -61,8 +61,7 @@ internal sealed class ListPlan
         _voters = new ListVoters();
     }
 
-    public ListPage CreateSurvey(RequestId id) =>
-        HintSurvey.CreateRequest(id) with { Bucket = _consistentType is null ? null : _bucket };
+    public ListPage CreateSurvey(RequestId id) => HintSurvey.CreateRequest(id) with { Bucket = _bucket };
 
     public void OnSurveyReply(NodeId from, ListPageReply reply)
     {

@@ -1,7 +1,7 @@
 namespace Dynamo.Core;
 
 /// <summary>The result of a health check that has something to report. A check that passes has no finding.</summary>
-/// <remarks>Commands, the console, metrics and alerts all derive from findings; see docs/design/health.md.</remarks>
+/// <remarks>Commands, the console, metrics and alerts all derive from findings; see docs/reference/health.md.</remarks>
 /// <param name="Severity">The severity.</param>
 /// <param name="Check">The check's name in snake case. It is a metric label, and never changes once released.</param>
 /// <param name="Subject">The name of the node, table or type concerned, or "" for the cluster.</param>
@@ -11,6 +11,9 @@ internal sealed record HealthFinding(HealthSeverity Severity, string Check, stri
 {
     /// <summary>Whether the finding rules out "Nothing to do".</summary>
     public bool NeedsAction => Severity != HealthSeverity.Note;
+
+    /// <summary>The severity's name in JSON and in metric labels.</summary>
+    public string SeverityName => Severity.ToString().ToLowerInvariant();
 
     public override string ToString() => $"{Cause} {Remedy}".TrimEnd();
 }

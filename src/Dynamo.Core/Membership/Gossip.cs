@@ -60,6 +60,9 @@ public sealed class Gossip
     /// <summary>The time at which to call <see cref="OnTime"/>; an earlier call does nothing.</summary>
     public Instant Deadline { get; private set; }
 
+    /// <summary>Called ahead of each write of the properties, for changes that must be durable first.</summary>
+    internal Action<Effects> BeforeWrite { get; set; } = static _ => { };
+
     /// <summary>The earliest time for the next broadcast of pending changes.</summary>
     internal Instant NextBroadcastAt { get; private set; }
 
@@ -292,6 +295,7 @@ public sealed class Gossip
 
     private void Persist(List<RequestId> waiting, Effects effects)
     {
+        BeforeWrite(effects);
         _unwritten.UnionWith(_failedParts);
         _failedParts.Clear();
         var id = new WriteId(++_nextWrite);

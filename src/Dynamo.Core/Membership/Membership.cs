@@ -224,6 +224,13 @@ public sealed partial class Membership
         if (_settings.UnsyncedSetting is null) _voter.Ensure(effects);
     }
 
+    /// <summary>Starts or updates the refill for raised n_vals.</summary>
+    internal void OnRaise(NValRaise raise, Effects effects)
+    {
+        _fill.OnRaise(raise, effects);
+        State = State with { Raise = raise };
+    }
+
     private DynamoError? AddCommit(MembershipPlan plan, Effects effects)
     {
         // No member would accept a commit from this node.
@@ -268,7 +275,7 @@ public sealed partial class Membership
             case DurabilityQuery query:
                 effects.Send(from, new DurabilityReply(query.Id, _settings.UnsyncedSetting ?? ""));
                 return false;
-            case StoreFilled when from == _self:
+            case StoreFilled filled when from == _self && filled.Raise == _fill.Raise?.Id:
                 return OnFilled(effects);
             case ConsistentRowsImported when from == _self:
                 _voter.OnImported();
@@ -393,9 +400,9 @@ public sealed partial class Membership
 
     private bool OnFilled(Effects effects)
     {
-        if (!_fill.IsUnfilled) return false;
+        if (!_fill.IsUnfilled && _fill.Raise is null) return false;
         _fill.MarkFilled(_level.IsKnown, effects);
-        State = State with { IsUnfilled = false };
+        State = State with { IsUnfilled = false, Raise = null };
         return true;
     }
 
@@ -482,6 +489,7 @@ public sealed partial class Membership
             HasDiverged = HasDiverged,
             SoleFounder = History.Founding.Members is [var only] ? only.Node : default,
             IsUnfilled = _fill.IsUnfilled,
+            Raise = _fill.Raise,
             FormatLevel = _level.StorageLevel,
             SpokenLevel = _level.WireLevel,
             KnowsLevel = _level.IsKnown,

@@ -13,11 +13,23 @@ internal sealed class StoreFill(INodeStore store, MembershipWrites writes)
 
     public bool IsUnfilled { get; private set; } = Membership.IsUnfilled(store);
 
+    /// <inheritdoc cref="RingState.Raise"/>
+    public NValRaise? Raise { get; private set; }
+
+    private bool IsMarked => IsUnfilled || Raise is not null;
+
     /// <summary>Returns the store change that records the state.</summary>
     public static StoreChange.PutCell Change(bool isUnfilled) =>
         new(Membership.UnfilledMetadataName, isUnfilled ? UnfilledMark : ReadOnlyMemory<byte>.Empty);
 
-    public void Persist(Effects effects) => _write.Start(Change(IsUnfilled), effects);
+    public void Persist(Effects effects) => _write.Start(Change(IsMarked), effects);
+
+    public void OnRaise(NValRaise raise, Effects effects)
+    {
+        var wasMarked = IsMarked;
+        Raise = raise;
+        if (!wasMarked) Persist(effects);
+    }
 
     /// <summary>Marks a store that was rolled back, and so lacks the writes since its copy was taken.</summary>
     public void MarkUnfilled(Effects effects)
@@ -31,6 +43,7 @@ internal sealed class StoreFill(INodeStore store, MembershipWrites writes)
     public void MarkFilled(bool knowsLevel, Effects effects)
     {
         IsUnfilled = false;
+        Raise = null;
         if (knowsLevel) Persist(effects);
         else _write.IsDue = true;
     }
@@ -40,6 +53,6 @@ internal sealed class StoreFill(INodeStore store, MembershipWrites writes)
     /// <summary>Issues a write that failed or was deferred.</summary>
     public void OnGossipRound(bool knowsLevel, Effects effects)
     {
-        if (_write.IsDue && (IsUnfilled || knowsLevel)) Persist(effects);
+        if (_write.IsDue && (IsMarked || knowsLevel)) Persist(effects);
     }
 }

@@ -28,7 +28,11 @@ public sealed record GainsHeld(ulong Digest, NValSet NVals) : Message;
 
 /// <summary>A node-local notification that this node's store has finished refilling from the other owners.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record StoreFilled : Message;
+public sealed record StoreFilled : Message
+{
+    /// <summary>The <see cref="NValRaise.Id"/> that the refill has covered, or null.</summary>
+    internal ulong? Raise { get; init; }
+}
 
 /// <summary>A node-local notification that all requests begun before a member status update have ended.</summary>
 /// <param name="Stamp">The stamp of that update of this node's status.</param>

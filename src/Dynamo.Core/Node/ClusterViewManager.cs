@@ -20,6 +20,7 @@ internal sealed class ClusterViewManager : INodeMachine
     private readonly FailureDetector _detector;
     private readonly ClockWatch _clocks;
     private readonly Gossip _gossip;
+    private readonly NValWatch _nVals;
 
     // Property requests waiting for the next broadcast, and those waiting for a write, keyed by Gossip's request id.
     private readonly List<(RequestId Request, string Bucket, BucketProperties? Properties)> _pendingChanges = [];
@@ -51,6 +52,8 @@ internal sealed class ClusterViewManager : INodeMachine
             StoreSizes = store.Sizes,
             OnRediscovered = _gossip.Refresh,
         };
+        _nVals = new NValWatch(Membership, _gossip, settings);
+        _gossip.BeforeWrite = _nVals.OnProperties;
         _requests = new PropertyRequests(_gossip, founding.ClusterId, settings)
         {
             ReachablePeers = () => Peers.Where(_detector.IsReachable),
@@ -150,6 +153,7 @@ internal sealed class ClusterViewManager : INodeMachine
                 break;
             case MessageRoom.Gossip when message is PropertySyncReply reply:
                 _requests.OnReply(from, reply, effects);
+                _nVals.OnReply(from, reply, effects);
                 break;
             default:
                 _gossip.OnMessage(from, message, effects);
@@ -174,6 +178,7 @@ internal sealed class ClusterViewManager : INodeMachine
         _gossip.OnTime(now, effects);
         Membership.OnTime(now, effects);
         _requests.OnTime(now, effects);
+        _nVals.OnTime(now, effects);
         if (HasPendingChanges && now >= _gossip.NextBroadcastAt) ApplyPropertyChanges(now, effects);
         AdvanceCreations(now, effects);
         AdvanceFinalizations(now, effects);

@@ -182,7 +182,8 @@ internal sealed class PageReader(NodeId self, INodeStore store, NodeSettings set
         switch (message)
         {
             case IndexPage page:
-                effects.Send(from, groups.Check(page, IndexReader.Respond(store, page)));
+                var rows = groups.Check(page, IndexReader.Respond(store, page));
+                effects.Send(from, IsUnaffected(page.Range.Bucket) ? rows with { IsUnfilled = false } : rows);
                 break;
             case OutlineGet get:
                 effects.Send(from, groups.Check(get, IndexReader.Respond(store, get)));
@@ -193,6 +194,9 @@ internal sealed class PageReader(NodeId self, INodeStore store, NodeSettings set
             default:
                 var list = (ListPage)message;
                 var listed = groups.Complete(list, KeyLister.Answer(store, list, settings.ListPageKeys));
+                if (IsUnaffected(list.Bucket)) listed = listed with { IsUnfilled = false };
+                if (HintSurvey.IsSurvey(list) && !listed.Failed)
+                    listed = listed with { Keys = listed.Keys.AddRange(MemberCondition.MarkersOf(store, LatestView())) };
                 effects.Send(from, HintSurvey.WithContacts(listed, list, LatestView()));
                 break;
         }
@@ -209,4 +213,8 @@ internal sealed class PageReader(NodeId self, INodeStore store, NodeSettings set
     {
         // There are no timers.
     }
+
+    // The store's mark does not distinguish a raised n_val, which concerns only some buckets, from an empty store.
+    private bool IsUnaffected(string? bucket) => bucket is not null && !TypedBucket.IsType(bucket)
+        && LatestView()?.Rings is { IsUnfilled: false, Raise: { } raise } && !raise.Covers(bucket);
 }

@@ -21,10 +21,17 @@ internal sealed class ReplicaContext(NodeId self, PartitionId partition, INodeSt
     /// <summary>Whether the store is refilling after data loss, so other owners may have rows that it lacks.</summary>
     public bool IsRefilling => View?.Rings is { IsUnfilled: true };
 
+    /// <summary>Returns whether other owners may have a key that was never sent to this node.</summary>
+    public bool MayLack(Key key) => IsRefilling
+        || (View?.Rings?.Raise is { } raise && raise.Covers(key.Bucket) && raise.IsNewOwner(View, partition));
+
     /// <summary>Returns whether this node owns a key. During a ring change, the owners in both rings count.</summary>
-    public bool Owns(Key key)
+    public bool Owns(Key key) => View?.Rings is null or { Settled.Number: 0, Next: null } || IsInPreferenceList(key);
+
+    /// <summary>Returns whether this node is among a key's first n_val nodes in either ring, or has no view.</summary>
+    public bool IsInPreferenceList(Key key)
     {
-        if (View?.Rings is null or { Settled.Number: 0, Next: null }) return true;
+        if (View is null) return true;
         return IsIn(View) || (View.Other is { } other && IsIn(other));
 
         bool IsIn(ClusterView view)

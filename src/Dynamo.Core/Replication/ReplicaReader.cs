@@ -44,7 +44,9 @@ internal sealed class ReplicaReader(ReplicaContext node, ReplicaRows rows, Pendi
             : record.IsEmpty ? StoreReadStatus.Missing
             : StoreReadStatus.Found;
         var isFound = status == StoreReadStatus.Found;
-        var mayBeIncomplete = status == StoreReadStatus.Missing && node.IsRefilling;
+
+        // The coordinator may know of a raised n_val before this node does.
+        var mayBeIncomplete = status == StoreReadStatus.Missing && (node.MayLack(key) || !node.IsInPreferenceList(key));
         isDigest |= read.IsOutline || (mayBeDigest && isFound && record.EstimatedSize > LargeRecordBytes);
         Message reply = isDigest && !mayBeIncomplete
             ? new ReplicaDigestReply(id, status, isFound ? RecordCodec.DigestOf(record) : 0)
@@ -79,7 +81,7 @@ internal sealed class ReplicaReader(ReplicaContext node, ReplicaRows rows, Pendi
 
     private void GetCrdt(NodeId from, RequestId id, Key crdtKey, bool isDigest, Effects effects)
     {
-        isDigest &= !node.IsRefilling;
+        isDigest &= !node.MayLack(crdtKey);
         var failures = node.Store.FailedTransactions;
         var hinted = DataRows.Empty;
         foreach (var owner in node.Store.HintOwners()) hinted = hinted.Merge(HintedRows(owner, crdtKey));
@@ -109,7 +111,7 @@ internal sealed class ReplicaReader(ReplicaContext node, ReplicaRows rows, Pendi
 
     private void Respond(RowsRead read, bool hasQueuedData, Effects effects)
     {
-        var mayBeIncomplete = read.IsDamaged || node.IsRefilling;
+        var mayBeIncomplete = read.IsDamaged || node.MayLack(read.CrdtKey);
         if (mayBeIncomplete && read.Record is null)
         {
             // The digest of an incomplete CRDT would be mistaken for that of a complete one, so return the rows.

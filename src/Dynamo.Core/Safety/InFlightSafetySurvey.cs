@@ -5,7 +5,7 @@ namespace Dynamo.Core;
 /// <summary>Executes a <see cref="SafetyRequest"/>, by sending each member one request after another.</summary>
 /// <remarks>
 /// <code>
-///   Stores --> Groups --some look lost--> Confirming --> (Groups, for each page of each type) --> Done
+///   Stores --> Groups (--some look lost--> Confirming) --> Lag --> (Groups, for each page of each type) --> Done
 /// </code>
 /// Nothing is cached, so a report is never older than its request. The messages are those of listings and of loss
 /// recovery, which nodes at protocol level 6 understand, so the survey also works during a rolling upgrade.
@@ -16,12 +16,15 @@ internal sealed class InFlightSafetySurvey(CoordinatingNode node, RequestOrigin 
     /// <summary>The bit in the id of a <see cref="GroupSurvey"/> that routes the response to the coordinator.</summary>
     public const ulong IdBit = 1UL << 62;
 
+    // With this bit too, a voter that is behind reports itself as syncing. Releases up to 0.8.0 ignore it.
+    private const ulong LagBits = IdBit | (1UL << 61);
+
     // The number of replica timeouts after which a member counts as unresponsive. Each of them repeats the request.
     private const int MaxAttempts = 8;
 
     private readonly Queue<(ConsistentType Type, int First)> _pages = [];
     private readonly SortedSet<NodeId> _awaited = [];
-    private readonly SortedDictionary<NodeId, GroupSurveyReply> _replies = [];
+    private readonly SortedDictionary<NodeId, GroupSurveyReply> _replies = [], _lagReplies = [];
 
     // By offset in the current page: the epoch in which the first survey found the group lost.
     private readonly Dictionary<int, int> _lostIn = [];
@@ -35,11 +38,14 @@ internal sealed class InFlightSafetySurvey(CoordinatingNode node, RequestOrigin 
     private Instant _retryAt = Instant.Never;
     private Outcome? _outcome;
 
-    private enum Phase { NotStarted, Stores, Groups, Confirming, Done }
+    private enum Phase { NotStarted, Stores, Groups, Confirming, Lag, Done }
 
     protected override Instant NextDeadline => Instant.Min(_retryAt, RequestDeadline);
 
     private int PageLength => Math.Min(GroupSurvey.PageSize, Node.View!.Ring.PartitionCount - _pages.Peek().First);
+
+    /// <summary>Returns whether a <see cref="GroupSurvey"/> asks which voters have caught up.</summary>
+    public static bool AsksForLag(RequestId id) => (id.Value & LagBits) == LagBits;
 
     public override void Start(Instant now, Effects effects)
     {
@@ -66,7 +72,7 @@ internal sealed class InFlightSafetySurvey(CoordinatingNode node, RequestOrigin 
             _assessment.AddStore(from, store);
         if (message is GroupSurveyReply groups && groups.Id == _queryId && _phase != Phase.Stores
             && groups.Reports.Length == PageLength && _awaited.Remove(from))
-            _replies.Add(from, groups);
+            (_phase == Phase.Lag ? _lagReplies : _replies).Add(from, groups);
     }
 
     public override void OnTime(Instant now, Effects effects)
@@ -80,9 +86,9 @@ internal sealed class InFlightSafetySurvey(CoordinatingNode node, RequestOrigin 
     {
         while (_phase is not (Phase.NotStarted or Phase.Done) && _awaited.Count == 0)
         {
-            if (_phase == Phase.Groups && NoteLosses())
+            if (_phase is Phase.Groups or Phase.Confirming)
             {
-                Ask(Phase.Confirming, now, effects);
+                Ask(_phase == Phase.Groups && NoteLosses() ? Phase.Confirming : Phase.Lag, now, effects);
                 continue;
             }
 
@@ -98,7 +104,7 @@ internal sealed class InFlightSafetySurvey(CoordinatingNode node, RequestOrigin 
     {
         _phase = phase;
         _attempts = 0;
-        _replies.Clear();
+        (phase == Phase.Lag ? _lagReplies : _replies).Clear();
         _awaited.UnionWith(_members.Except(_assessment.Unknown));
         _queryId = ListCoordinator.SubqueryIdOf(Origin.Id, ++_queryCount);
         if (phase == Phase.Stores)
@@ -108,7 +114,7 @@ internal sealed class InFlightSafetySurvey(CoordinatingNode node, RequestOrigin 
         else
         {
             var (type, first) = _pages.Peek();
-            _queryId = new RequestId(_queryId.Value | IdBit);
+            _queryId = new RequestId(_queryId.Value | (phase == Phase.Lag ? LagBits : IdBit));
             _query = new GroupSurvey(_queryId, new GroupId(type.Name, new PartitionId(first)));
         }
 
@@ -145,7 +151,9 @@ internal sealed class InFlightSafetySurvey(CoordinatingNode node, RequestOrigin 
         foreach (var (offset, group) in Groups())
         {
             var isLost = _lostIn.GetValueOrDefault(offset, -1) == group.Latest.Epoch && group.IsLost;
-            _assessment.AddGroup(type, new PartitionId(first + offset), group, isLost);
+            var behind = _lagReplies.Where(reply => reply.Value.Reports[offset].Role != GroupRole.Active)
+                .Select(static reply => reply.Key).Where(group.IsHeldBy);
+            _assessment.AddGroup(type, new PartitionId(first + offset), group, isLost, [.. behind]);
         }
 
         _pages.Dequeue();

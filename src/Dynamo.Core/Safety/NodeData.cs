@@ -22,7 +22,8 @@ internal static class NodeData
     /// <summary>Returns whether a running node may lack data that it owns.</summary>
     public static bool IsRefilling(ClusterView? view, INodeStore store)
     {
-        if (view is null || view.Rings is { IsUnfilled: true } || !KnowsCluster(view)) return true;
+        if (view is null || view.Rings is { IsUnfilled: true } or { Raise: not null } || !KnowsCluster(view))
+            return true;
         var ring = GroupConfiguration.TargetRingOf(view).Ring;
         try
         {

@@ -16,6 +16,8 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
 
     private readonly Ring _ring = GroupConfiguration.TargetRingOf(view).Ring;
     private readonly SortedSet<NodeId> _refilling = [], _withHints = [], _unconfirmed = [], _withoutContacts = [];
+    private readonly SortedSet<NodeId> _damaged = [], _notServing = [];
+    private readonly List<(NodeId Observer, NodeId Peer)> _disconnected = [];
 
     // The former members on which lost groups depend.
     private readonly SortedSet<NodeId> _removedVoters = [];
@@ -33,14 +35,23 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
     {
         if (reply.Failed || !HintSurvey.TryRead(reply, _withHints)) Unknown.Add(node);
         if (reply.IsUnfilled) _refilling.Add(node);
+        if (MemberCondition.IsDamaged(reply)) _damaged.Add(node);
+        if (!MemberCondition.IsServing(reply) && node != view.Self) _notServing.Add(node);
+        _disconnected.AddRange(MemberCondition.UnreachablePeers(reply).Select(peer => (node, peer)));
         if (HintSurvey.LacksContacts(reply)) _withoutContacts.Add(node);
     }
 
     /// <summary>Adds a group. <paramref name="isLost"/> means that two successive surveys found it lost.</summary>
-    public void AddGroup(ConsistentType type, PartitionId partition, GroupCensus group, bool isLost)
+    /// <remarks><paramref name="behind"/> are the active voters that have not caught up.</remarks>
+    public void AddGroup(
+        ConsistentType type, PartitionId partition, GroupCensus group, bool isLost, ImmutableArray<NodeId> behind)
     {
         var owners = GroupOwners.Of(_ring, type, partition, view.FormatLevel);
-        _shared.AddGroup(group, owners);
+        _shared.AddGroup(group, owners, voter => group.IsHeldBy(voter) && !behind.Contains(voter)
+            && !Unknown.Contains(voter) && !_damaged.Contains(voter) && !_notServing.Contains(voter));
+
+        // Without a majority there is nothing to catch up with.
+        foreach (var voter in group.HasMajority ? behind : []) Count(Kind.CatchingUp, type, voter);
         foreach (var owner in owners)
             if (!Unknown.Contains(owner) && !group.IsHeldBy(owner)) Count(Kind.GroupsMissing, type, owner);
 
@@ -73,7 +84,7 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
         if (isIsolated) _unconfirmed.UnionWith(members);
         var problems = NodeProblems().Concat(_groupCounts.Select(GroupProblem))
             .Select(problem => isIsolated ? problem : problem with { Blocks = BlockedBy(problem) })
-            .Concat(ClusterProblems(current))
+            .Concat(Disconnections()).Concat(ClusterProblems(current))
             .OrderBy(static p => p.Kind).ThenBy(static p => p.Node).ThenBy(static p => p.Type, StringComparer.Ordinal);
         var founder = view.Rings?.SoleFounder ?? default;
         var isUnchecked = members.Length > 1
@@ -89,6 +100,10 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
     public static SafetyReport OfOutsider(ClusterView view) =>
         new([view.Self], [Unverified(view)], [view.Self]) { Outsider = view.Self };
 
+    /// <summary>Returns the problem of a voter that may have missed writes.</summary>
+    public static SafetyProblem CatchingUp(NodeId node, string extent) =>
+        new(Kind.CatchingUp, $"{node} is catching up on writes that it may have missed {extent}.", Wait) { Node = node };
+
     private static SafetyProblem Unverified(ClusterView view) => new(
         Kind.Unverified,
         view.Rings?.NotServingError?.Message ?? $"{view.Self} has not learned the current membership yet.",
@@ -98,8 +113,8 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
     private ImmutableSortedSet<NodeId>? BlockedBy(SafetyProblem problem) => problem.Kind switch
     {
         Kind.NoMajority => _shared.InUnavailableGroups,
-        Kind.Unresponsive or Kind.Refilling or Kind.HintsPending or Kind.GroupsMissing =>
-            _shared.NeededWithout(problem.Node),
+        Kind.Unresponsive or Kind.Refilling or Kind.HintsPending or Kind.GroupsMissing or Kind.Damaged
+            or Kind.NotServing or Kind.CatchingUp => _shared.NeededWithout(problem.Node),
         _ => null,
     };
 
@@ -115,6 +130,12 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
                     Kind.Unresponsive, "has not reported its state.",
                     "Start it if it is down. Otherwise it may be starting or overloaded. "
                     + $"If it is lost for good, run 'dynamo cluster remove {node}' and commit.");
+            if (_damaged.Contains(node))
+                yield return Of(
+                    Kind.Damaged, "has a damaged or failing store, so its replicas do not count.",
+                    "Free up or replace its disk before you stop another node; 'dynamo status' shows the error.");
+            if (_notServing.Contains(node))
+                yield return Of(Kind.NotServing, "is not accepting requests.", "See 'dynamo status'.");
             if (_refilling.Contains(node)) yield return Of(Kind.Refilling, "is refilling from the other replicas.", Wait);
             if (_withHints.Contains(node)) yield return Of(Kind.HintsPending, "has yet to receive hints.", Wait);
             if (_withoutContacts.Contains(node))
@@ -128,6 +149,19 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
         }
     }
 
+    // Either end of a single broken connection may stop, which may well be the remedy.
+    private IEnumerable<SafetyProblem> Disconnections() =>
+        from pair in _disconnected.Order()
+        where members.Contains(pair.Peer) && !Unknown.Contains(pair.Peer) && !Unknown.Contains(pair.Observer)
+        group pair.Observer by pair.Peer into observers
+        select new SafetyProblem(
+            Kind.Disconnected, $"{observers.Key} gets no writes from {string.Join(", ", observers)}.",
+            "Check the network between them, unless one has just started.")
+        {
+            Node = observers.Key,
+            Blocks = _shared.NeededWithout(observers.Key).Except(observers.Count() == 1 ? observers : []),
+        };
+
     private string ChangeAdvice => Unknown.Count == 0 ? Wait
         : $"It waits for {string.Join(", ", Unknown)}. Start each, or run 'dynamo cluster remove NODE' and commit.";
 
@@ -140,6 +174,8 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
     {
         var ((kind, type, node), count) = entry;
         var partitions = $"{count} of {_ring.PartitionCount} partitions";
+        if (kind == Kind.CatchingUp)
+            return CatchingUp(node, $"in {partitions} of the type {type}") with { Type = type, Partitions = count };
         var (message, remedy) = kind switch
         {
             Kind.MajorityLost => (

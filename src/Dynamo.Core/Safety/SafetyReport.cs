@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json;
 
 namespace Dynamo.Core;
 
@@ -74,6 +75,21 @@ internal sealed record SafetyProblem(SafetyProblemKind Kind, string Message, str
 
     /// <summary>The nodes that must not stop because of the problem, or null for all.</summary>
     public ImmutableSortedSet<NodeId>? Blocks { get; init; }
+
+    /// <summary>Returns the name of a kind in the HTTP API, which is also the name of its health check.</summary>
+    public static string NameOf(SafetyProblemKind kind) => JsonNamingPolicy.SnakeCaseLower.ConvertName(kind.ToString());
+
+    public static HealthSeverity SeverityOf(SafetyProblemKind kind) => kind switch
+    {
+        SafetyProblemKind.MajorityLost or SafetyProblemKind.NoMajority or SafetyProblemKind.Damaged
+            or SafetyProblemKind.NotServing or SafetyProblemKind.NoContacts => HealthSeverity.Error,
+        SafetyProblemKind.Unverified or SafetyProblemKind.Unresponsive => HealthSeverity.Unknown,
+        SafetyProblemKind.RingChanging or SafetyProblemKind.NoRedundancy => HealthSeverity.Note,
+        _ => HealthSeverity.Warning,
+    };
+
+    public HealthFinding ToFinding() =>
+        new(SeverityOf(Kind), NameOf(Kind), Node.IsNone ? Type ?? "" : Node.Name, Message, Remedy);
 }
 
 /// <summary>The kinds of <see cref="SafetyProblem"/>, most severe first. The HTTP API exposes their names.</summary>
@@ -91,11 +107,23 @@ internal enum SafetyProblemKind
     /// <summary>A member is unreachable or has not reported its state.</summary>
     Unresponsive,
 
-    /// <summary>A member has not compared its store with the other owners since it started empty.</summary>
+    /// <summary>A member's store has met damage, or its writes fail.</summary>
+    Damaged,
+
+    /// <summary>A member is running, but rejects requests.</summary>
+    NotServing,
+
+    /// <summary>A member responds, but some other members take it for unreachable.</summary>
+    Disconnected,
+
+    /// <summary>A member has not compared its store since it started empty, or since an n_val was raised.</summary>
     Refilling,
 
     /// <summary>A member is not an active voter in groups that it owns.</summary>
     GroupsMissing,
+
+    /// <summary>An active voter has yet to read a journal or to finish a comparison.</summary>
+    CatchingUp,
 
     /// <summary>Groups still have voters that are no longer their owners.</summary>
     GroupsMoving,

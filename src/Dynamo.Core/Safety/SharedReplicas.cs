@@ -13,13 +13,14 @@ internal sealed class SharedReplicas(Ring ring, int nVal)
     /// <summary>The nodes that may be needed to give a group its majority back.</summary>
     public ImmutableSortedSet<NodeId> InUnavailableGroups => [.. _inUnavailableGroups];
 
-    public void AddGroup(GroupCensus group, ImmutableArray<NodeId> owners)
+    /// <summary>Adds a group, given a test for the voters that are active, caught up and undamaged.</summary>
+    public void AddGroup(GroupCensus group, ImmutableArray<NodeId> owners, Func<NodeId, bool> counts)
     {
         var latest = group.Latest;
-        if (latest.Nodes.Count(group.IsHeldBy) > latest.Majority) return;
+        if (latest.Nodes.Count(counts) > latest.Majority) return;
         var nodes = latest.Nodes.Union(owners).ToList();
         if (!group.HasMajority) _inUnavailableGroups.UnionWith(nodes.Union(latest.Sources));
-        foreach (var lacking in nodes.Where(node => !group.IsHeldBy(node)))
+        foreach (var lacking in nodes.Where(node => !counts(node)))
         {
             if (!_neededWithout.TryGetValue(lacking, out var needed)) _neededWithout.Add(lacking, needed = []);
             needed.UnionWith(nodes);

@@ -27,7 +27,10 @@ internal sealed class GroupTable : ConsensusTask
         _departure = new ConsensusDeparture(node, this);
         _gauge = new GroupGauge(node, this);
         _catchUp = new CatchUp(node, this);
+        Lag = new VoterLag(node);
     }
+
+    public VoterLag Lag { get; }
 
     /// <summary>The discarded rows that are not durably recorded yet. No read would find them again.</summary>
     public List<RowDamaged> DamageReports { get; }
@@ -101,7 +104,8 @@ internal sealed class GroupTable : ConsensusTask
                 break;
             case GroupSurvey survey when IsLoaded && _byType.TryGetValue(survey.First.Type, out var groups):
                 var page = groups.Skip(survey.First.Partition.Index).Take(GroupSurvey.PageSize);
-                var reply = new GroupSurveyReply(survey.Id, Node.View.VoterId, [.. page.Select(g => g!.SurveyReport)]);
+                var reports = Lag.Respond(survey, [.. page.OfType<ConsensusGroup>()]);
+                var reply = new GroupSurveyReply(survey.Id, Node.View.VoterId, [.. reports]);
                 Node.SendWhenDurable(from, reply);
                 break;
             case AcceptLoss accept when IsLoaded && Node.View.ConsistentTypes.TryGetValue(accept.Type, out var type):
@@ -168,6 +172,7 @@ internal sealed class GroupTable : ConsensusTask
         _savedGroup = static _ => null;
         _savedJournal = [];
         _gauge.OnTimer();
+        Lag.OnFallenBehind();
         foreach (var report in DamageReports.ToArray()) OnRowDiscarded(report);
     }
 

@@ -13,6 +13,9 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
 
     // The voters that the pass compares, and the reachable ones with which it has failed.
     private readonly List<NodeId> _peers = [], _failed = [];
+
+    // The voters with which no pass has been completed since accepts were missed, and those that this pass will cover.
+    private readonly SortedSet<NodeId> _uncompared = [], _covering = [];
     private readonly ComparisonBookmark _bookmark = new(node, group.Id);
     private Pass _pass;
     private Instant _promptAt = Instant.Never, _routineAt = Instant.Never, _scanAt = Instant.Never;
@@ -47,6 +50,9 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
     public bool IsOwed => _promptAt != Instant.Never || _pass is Pass.Prompt or Pass.Retry || _hasSkippedVoter
         || _failed.Count > 0;
 
+    /// <summary>Whether a chosen value, which a majority has, may be missing here and in every journal.</summary>
+    public bool IsBehind => _uncompared.Count >= Group.Configuration.Majority;
+
     /// <summary>Whether a pass is due that may find many missed accepts.</summary>
     public bool IsFillingGap { get; private set; }
 
@@ -62,6 +68,7 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
         IsFillingGap = _bookmark.HasGap;
         ScheduleRoutine(Node.Now);
         WakeAt(_routineAt);
+        if (saved is null || _bookmark.HasGap) FallBehind();
         if (saved is null || _bookmark.HasGap || Group.Settlement.IsNeeded) ScheduleSoon();
         else if (saved.NeedsScan) ScheduleScan();
     }
@@ -77,7 +84,22 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
     {
         _bookmark.Save(hasGap: true, _bookmark.Cursor);
         IsFillingGap = true;
+        FallBehind();
         ScheduleSoon();
+    }
+
+    /// <summary>Returns whether a crash would cancel no pass that is needed, and otherwise starts to store that.</summary>
+    public bool TryRecordDebt() => !(IsBehind || Node.JournalReader.HasOpenGap(Group)) || _bookmark.TrySaveGap();
+
+    /// <summary>Erases the record of a gap for which another journal has made up.</summary>
+    public void OnJournalsRead() => SaveBookmark(_bookmark.Cursor);
+
+    /// <summary>Skips the random delay of a pass for which an operator is waiting.</summary>
+    public void Hurry()
+    {
+        if (!IsBehind || (_promptAt == Instant.Never && _failed.Count == 0)) return;
+        if (_pass == Pass.None) WakeBy(Node.Now);
+        else if (_promptAt != Instant.Never) ScheduleBy(Node.Now);
     }
 
     /// <summary>Schedules a pass that involves no other voter.</summary>
@@ -103,6 +125,7 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
     {
         Abandon();
         _failed.Clear();
+        _uncompared.Clear();
         _promptAt = Instant.Never;
         _routineAt = Instant.Never;
         _scanAt = Instant.Never;
@@ -169,10 +192,21 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
 
     protected override bool OnOverdue(int timeouts) => timeouts < MaxTimeouts;
 
+    private void FallBehind()
+    {
+        _uncompared.UnionWith(Group.Configuration.Nodes.Where(voter => voter != Node.Self));
+        _covering.Clear();
+        Node.Groups.Lag.OnFallenBehind();
+    }
+
+    private void SaveBookmark(Key? cursor) =>
+        _bookmark.Save(_bookmark.HasGap && (IsOwed || Node.JournalReader.HasOpenGap(Group)), cursor);
+
     // An unreachable voter is compared when it returns. A routine pass leaves any failure to the next one, or else a
     // peer's restart would turn it into a prompt one.
     private void OnIncomplete(NodeId peer)
     {
+        _covering.Remove(peer);
         if (_pass == Pass.Routine && Node.HasJournal) return;
         if (!Node.IsReachable(peer)) _hasSkippedVoter = true;
         else if (!_failed.Contains(peer)) _failed.Add(peer);
@@ -193,6 +227,7 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
         Group.Settlement.BeginPass(hasAllVoters: _pass is Pass.Prompt or Pass.Routine && _cursor is null);
         if (_pass == Pass.Scan) return;
         _peers.AddRange(_pass == Pass.Retry ? _failed : Group.Configuration.Nodes.Where(voter => voter != Node.Self));
+        if (_pass != Pass.Routine) _covering.UnionWith(_peers);
         _failed.Clear();
     }
 
@@ -272,8 +307,9 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
         var endsCycle = _pass is Pass.Prompt or Pass.Routine;
         if (endsCycle) ScheduleRoutine(resumeAt);
         if (!Group.Settlement.EndPass()) _promptAt = Instant.Min(_promptAt, Soon);
+        _uncompared.ExceptWith(_covering);
         Abandon();
-        _bookmark.Save(_bookmark.HasGap && IsOwed, endsCycle ? null : _bookmark.Cursor);
+        SaveBookmark(endsCycle ? null : _bookmark.Cursor);
         WakeAt(Instant.Min(Instant.Min(_promptAt, _scanAt), _failed.Count > 0 ? Soon : _routineAt));
     }
 
@@ -289,6 +325,7 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
         _replay = null;
         _pass = Pass.None;
         _peers.Clear();
+        _covering.Clear();
         _page = null;
         _cursor = null;
     }

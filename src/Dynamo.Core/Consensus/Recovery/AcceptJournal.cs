@@ -51,6 +51,14 @@ internal sealed class AcceptJournal(ConsensusNode node, long firstPosition) : Co
         Review();
     }
 
+    /// <summary>Reminds the peers that have not begun to read, and so may not know that they are behind.</summary>
+    public void Remind()
+    {
+        foreach (var (peer, reader) in _readers)
+            if (_hasAccepted && reader.End is null && Node.IsReachable(peer))
+                Node.Send(peer, new JournalNotice(reader.HasGap));
+    }
+
     public void OnRequest(NodeId peer, JournalGet get)
     {
         // This node sends no accepts to such a peer, so the end of what it misses is not known yet.

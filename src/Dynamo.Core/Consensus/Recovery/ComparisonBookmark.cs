@@ -8,7 +8,8 @@ internal sealed class ComparisonBookmark
 
     private readonly ConsensusNode _node;
     private readonly string _metadataName;
-    private int _pages;
+    private int _pages, _writes;
+    private GapState _gap;
 
     public ComparisonBookmark(ConsensusNode node, GroupId group)
     {
@@ -17,12 +18,14 @@ internal sealed class ComparisonBookmark
         var from = new WireReader(CleanStop.TryRead(node.Store, _metadataName).GetValueOrDefault().Span);
         var (hasGap, keys) = (from.Bool(), WireCodec.Keys(ref from));
         if (from.Failed) return;
-        HasGap = hasGap;
+        _gap = hasGap ? GapState.Durable : GapState.None;
         Cursor = keys.FirstOrDefault();
     }
 
+    private enum GapState { None, Unwritten, Writing, Durable }
+
     /// <summary>Whether accepts may be missing that no journal lists, so that a prompt pass must finish.</summary>
-    public bool HasGap { get; private set; }
+    public bool HasGap => _gap != GapState.None;
 
     /// <summary>The key after which the routine pass continues, or null to begin one.</summary>
     public Key? Cursor { get; private set; }
@@ -32,15 +35,26 @@ internal sealed class ComparisonBookmark
         if (++_pages % PagesPerWrite == 0) Save(HasGap, lastKey);
     }
 
+    /// <summary>Records a gap, repeating a write that has failed. Returns whether the record is durable.</summary>
+    public bool TrySaveGap()
+    {
+        Save(hasGap: true, Cursor);
+        return _gap == GapState.Durable;
+    }
+
     // No vote depends on the entry, so its write may be deferred, and may fail without a reload.
     public void Save(bool hasGap, Key? cursor)
     {
-        if (!_node.HasJournal || (hasGap == HasGap && Equals(cursor, Cursor))) return;
-        HasGap = hasGap;
+        if (!_node.HasJournal || (hasGap == HasGap && Equals(cursor, Cursor) && _gap != GapState.Unwritten)) return;
+        _gap = hasGap ? GapState.Writing : GapState.None;
         Cursor = cursor;
         var to = new WireWriter();
         to.Bool(hasGap);
         WireCodec.Keys(to, cursor is null ? [] : [cursor]);
-        _node.Guard!.Write(new DeferrableWrite(new StoreChange.PutCell(_metadataName, to.ToArray())), onWritten: null);
+        var write = ++_writes;
+        _node.Guard!.Write(new DeferrableWrite(new StoreChange.PutCell(_metadataName, to.ToArray())), isDurable =>
+        {
+            if (hasGap && write == _writes) _gap = isDurable ? GapState.Durable : GapState.Unwritten;
+        });
     }
 }

@@ -21,12 +21,14 @@ internal sealed class JournalReader(ConsensusNode node) : ConsensusTask(node)
     private readonly List<AcceptReplay> _replays = [];
     private JournalGet? _request;
     private long _done;
-    private int _attempts, _replaysLeft;
+    private int _attempts, _waits, _replaysLeft;
 
     /// <summary>Whether a responsive peer has a journal that is unread.</summary>
     public bool IsReading => _peers.Any(peer => !_failed.Contains(peer));
 
     private NodeId Peer => _peers.Peek();
+
+    private IEnumerable<ConsensusGroup> Serving => Node.Groups.All.Where(static group => group.IsServing);
 
     /// <summary>Notes that every journal is unread, when the groups are first loaded.</summary>
     public void Open()
@@ -38,7 +40,29 @@ internal sealed class JournalReader(ConsensusNode node) : ConsensusTask(node)
     public bool HasOpenGap(ConsensusGroup group) => group.Configuration.Nodes.Any(_gaps.Contains)
         && group.Configuration.Nodes.Any(voter => !_gaps.Contains(voter) && _lostAt.ContainsKey(voter));
 
-    public void OnLost(NodeId peer) => _lostAt.TryAdd(peer, Node.Now);
+    /// <summary>Returns whether a journal that can be read may list accepts that a group has missed.</summary>
+    /// <remarks>A single peer that does not respond must not make the healthy ones look incomplete.</remarks>
+    public bool IsBehind(ConsensusGroup group)
+    {
+        var voters = group.Configuration.Nodes;
+        return Node.HasJournal && (voters.Any(v => _peers.Contains(v) && !_failed.Contains(v) && Node.IsReachable(v))
+            || (voters.Any(v => IsUnread(v) && Node.IsReachable(v))
+                && voters.Count(v => IsUnread(v) || _gaps.Contains(v)) >= group.Configuration.Majority));
+
+        bool IsUnread(NodeId voter) => _lostAt.ContainsKey(voter) || _peers.Contains(voter);
+    }
+
+    /// <summary>Skips the delay before the first request, because an operator is waiting.</summary>
+    public void Hurry()
+    {
+        if (_peers.Count > 0 && _request is null && _done == 0 && !_failed.Contains(Peer)) WakeBy(Node.Now);
+    }
+
+    public void OnLost(NodeId peer)
+    {
+        // The peer's journal might have made up for a gap.
+        if (!_lostAt.TryAdd(peer, Node.Now) && _gaps.Count > 0 && !Node.IsReachable(peer)) CompareUncovered();
+    }
 
     /// <summary>Notes the return of a peer whose journal is not needed.</summary>
     public void Forget(NodeId peer) => _lostAt.Remove(peer);
@@ -55,6 +79,7 @@ internal sealed class JournalReader(ConsensusNode node) : ConsensusTask(node)
         if (_peers.Skip(hasStarted ? 1 : 0).Contains(peer)) return;
         OnLost(peer);
         _peers.Enqueue(peer);
+        Node.Groups.Lag.OnFallenBehind();
 
         // The peer may not be sending its accepts to this node yet.
         if (_peers.Count == 1) WakeAfter(Node.Settings.ReplicaTimeout * 2);
@@ -62,6 +87,14 @@ internal sealed class JournalReader(ConsensusNode node) : ConsensusTask(node)
 
     public override void OnTimer()
     {
+        // The next request lets the peer forget its page and its gap, which a full disk may have kept from the store.
+        if (_request is null && _done != 0 && Node.IsReachable(Peer) && !TryRecordDebts())
+        {
+            WakeAfter(Node.Backoff(_waits++, Node.Settings.ReplicaTimeout / 10, Node.Settings.RequestTimeout));
+            return;
+        }
+
+        _waits = 0;
         if (_attempts++ == MaxAttempts || !Node.IsReachable(Peer))
         {
             EndPeer(isComplete: false);
@@ -85,6 +118,13 @@ internal sealed class JournalReader(ConsensusNode node) : ConsensusTask(node)
         Report(page.Left);
         if (page.End == 0) EndPeer(isComplete: true);
         else Replay(page);
+    }
+
+    private bool TryRecordDebts()
+    {
+        var areDurable = true;
+        foreach (var group in Serving) areDurable &= group.Comparison.TryRecordDebt();
+        return areDurable;
     }
 
     private void Replay(JournalReply page)
@@ -136,13 +176,14 @@ internal sealed class JournalReader(ConsensusNode node) : ConsensusTask(node)
             return;
         }
 
-        if (!Node.Groups.All.Any(group => group.IsServing && HasOpenGap(group))) _gaps.Clear();
+        if (!Serving.Any(HasOpenGap)) _gaps.Clear();
+        foreach (var group in Serving) group.Comparison.OnJournalsRead();
         _failed.Clear();
     }
 
     private void CompareUncovered()
     {
-        foreach (var group in Node.Groups.All.Where(static group => group.IsServing))
+        foreach (var group in Serving)
         {
             var voters = group.Configuration.Nodes;
             var unknown = voters.Count(v => _gaps.Contains(v) || _failed.Contains(v) || !Node.IsReachable(v));
