@@ -57,6 +57,8 @@ public static class MetricCatalogue
         new("dynamo_connections_refused_total", MetricKind.Counter, "",
             "Connections to this process that were rejected, or closed while idle, because file descriptors were running out.",
             static _ => [new Sample(OpenFiles.Rejected)]),
+        new("dynamo_health_findings", MetricKind.Gauge, "", "Findings of the health checks, by check and severity.",
+            static node => node.Health?.Read() ?? []),
         Gauge("dynamo_serving", "1 while the node is a member and takes requests, else 0.", static node => node.IsServing ? 1 : 0),
         Gauge("dynamo_refilling", "1 while the node may lack data that it owns, else 0.", static node => node.IsRefilling ? 1 : 0),
         new("dynamo_certificate_expiry_timestamp_seconds", MetricKind.Gauge, "s",

@@ -68,6 +68,9 @@ public sealed partial record NodeReading
     /// <summary>The source of the table gauges, which reads the catalog only when they are collected.</summary>
     internal TableDirectory? Tables { get; init; }
 
+    /// <summary>The source of the findings, which runs the checks only when they are collected.</summary>
+    internal HealthGauge? Health { get; init; }
+
     /// <summary>Latency histograms of DynamoDB API calls, by operation, table and outcome.</summary>
     internal ImmutableArray<Buckets> DynamoDbCalls { get; init; } = [];
 

@@ -54,6 +54,7 @@ public sealed class NodeTelemetry : IDisposable
         Tables = new TableDirectory(options.Time, _dynamoDbCalls);
         Audit = new AuditLog(Node, options.Time, Say);
         Health = new HealthRegistry(Node);
+        HealthGauge = new HealthGauge(Health);
         Top = new TopRecorder(Node, options.Time);
         TopCollector = new TopCollector(self, Top, (to, message) => SendToPeer(to, message));
         store.Watch((took, writes) => NodeMeter.RecordCommit(this, took, writes));
@@ -97,6 +98,8 @@ public sealed class NodeTelemetry : IDisposable
     internal AuditLog Audit { get; }
 
     internal HealthRegistry Health { get; }
+
+    internal HealthGauge HealthGauge { get; }
 
     internal TopRecorder Top { get; }
 
@@ -220,6 +223,7 @@ public sealed class NodeTelemetry : IDisposable
             DynamoDbCalls = _dynamoDbCalls.Read(),
             ThrottledCalls = _dynamoDbCalls.ReadThrottled(),
             Tables = Tables,
+            Health = HealthGauge,
             Certificates = [.. _certificates.Values.OrderBy(static c => c.Listener, StringComparer.Ordinal)],
             RingIsChanging = rings?.Next is not null,
             RingPartitions = view?.Ring.PartitionCount ?? 0,

@@ -25,10 +25,13 @@ internal sealed class TableDirectory(TimeProvider time, DynamoDbCalls? calls = n
         Source?.Invoke(withHistories) ?? Task.FromResult(new TableListing([]));
 
     /// <summary>Returns the result of the last refresh, or null if there is none, and starts the next.</summary>
-    public TableListing? Recent()
+    public TableListing? Recent() => Latest() is { Error: null } listing ? listing : null;
+
+    /// <summary>Works like <see cref="Recent"/>, but also returns a failure.</summary>
+    public TableListing? Latest()
     {
         _ = Refresh();
-        return _recent is { Error: null } listing ? listing : null;
+        return _recent;
     }
 
     /// <summary>Reads the tables for <see cref="Recent"/>, unless a read is in flight or has just been made.</summary>
@@ -45,7 +48,9 @@ internal sealed class TableDirectory(TimeProvider time, DynamoDbCalls? calls = n
                 var startedAt = time.GetTimestamp();
                 var listing = await Read(withHistories: kept is null).ConfigureAwait(false);
                 if (listing.Error is null) calls?.RemoveDeleted(listing.Tables.Select(static t => t.Name), startedAt);
-                _recent = listing with { Histories = kept ?? listing.Histories };
+                _recent = kept is null
+                    ? listing
+                    : listing with { Histories = kept, DamagedBackups = _recent!.DamagedBackups };
             });
         }
     }

@@ -1,8 +1,7 @@
 using System.Text.Json.Nodes;
-using Dynamo.Cli.Commands;
-using Dynamo.Cli.Http;
 using Dynamo.Cli.Tests.Copy;
 using Dynamo.Core;
+using Dynamo.Http;
 
 namespace Dynamo.Cli.Tests;
 
@@ -49,9 +48,8 @@ public sealed class ChangeLogStatusTests : CopyFixture
         string ActionsAt(double lagSeconds)
         {
             report["change_log"]!["lag_seconds"] = lagSeconds;
-            var member = new MemberResponse("node1", 1, "", 4, Reachable: true, "");
-            var actions = StatusActions.Of(new ClusterResponse("shop", "", [member]), [(member, report, null)]);
-            return string.Join('\n', actions);
+            report.AsObject().Remove(HealthJson.Field);
+            return string.Join('\n', NodeChecks.Of("node1", report.AsObject()));
         }
     }
 }

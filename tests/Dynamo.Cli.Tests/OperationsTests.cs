@@ -120,7 +120,7 @@ public sealed class OperationsTests : IAsyncLifetime
         var findings = await ClusterChecks.Run(new Uri(_node.Url), new NodeAccess(), CancellationToken.None);
         Assert.Equal(["ok", "warn", "warn"], findings.Select(static f => f.Level));
         Assert.Contains("by 36", findings[1].Sentence);
-        Assert.Equal("Nodes run 1.0.0 and 1.1.0.", findings[2].Sentence);
+        Assert.Equal("Nodes run different versions: 1.0.0 on node1; 1.1.0 on node2.", findings[2].Sentence);
 
         _node.On("GET /admin/node", 200, $$"""
             {"name":"node1","version":"1.1.0","clock":"{{DateTime.UtcNow:O}}","absence":null,"max_open_files":1024,
@@ -129,9 +129,9 @@ public sealed class OperationsTests : IAsyncLifetime
         second.On("GET /admin/node", 200, $$"""{"name":"node2","version":"1.1.0","clock":"{{DateTime.UtcNow:O}}","absence":"node2 is refused by node1: it is older."}""");
         var config = new JsonObject { ["node"] = "node2", ["cluster"] = "xyz", ["http_url"] = "http://elsewhere:8098" };
         findings = await ClusterChecks.Run(new Uri(_node.Url), new NodeAccess(), CancellationToken.None, config);
-        Assert.Equal(["fail cluster", "warn name", "ok clock", "fail node", "warn open files", "ok clock", "fail node", "ok versions"], findings.Select(static f => $"{f.Level} {f.What}"));
+        Assert.Equal(["fail cluster", "warn name", "ok clock", "warn open files", "ok clock", "fail node", "fail node", "ok versions"], findings.Select(static f => $"{f.Level} {f.What}"));
         Assert.Equal("The configuration has cluster id xyz, but the running cluster has abc and will reject node2.", findings[0].Sentence);
-        Assert.Equal("node1 rejects a process at akka.tcp://dynamo@h:1 that claims to be node3: its dynamo.cluster.key is different.", findings[3].Sentence);
+        Assert.Equal("A process at akka.tcp://dynamo@h:1 claims to be node3 and is rejected: its dynamo.cluster.key is different.", findings[5].Sentence);
     }
 
     [UnixFact]

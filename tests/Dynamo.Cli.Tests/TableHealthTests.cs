@@ -4,6 +4,7 @@ using Dynamo.Cli.Http;
 using Dynamo.Core;
 using Dynamo.DynamoDb;
 using Dynamo.Embedded;
+using Dynamo.Http;
 
 namespace Dynamo.Cli.Tests;
 
@@ -122,7 +123,7 @@ public sealed class TableHealthTests
                 "Global table b: north is more than 60 s behind. See 'dynamo replica'.",
                 "Global table c: It is detached. See 'dynamo replica'.",
             ],
-            notes.Actions());
+            ActionsOf(new() { ["tables"] = notes.Tables }));
     }
 
     [Fact]
@@ -141,8 +142,11 @@ public sealed class TableHealthTests
             "  restore of a: 99% done, 1,200 items, 1,500 items/s, ends at about 2030-01-02 03:04:05 UTC, "
                 + "last error: once",
             notes.Lines());
-        var action = Assert.Single(notes.Actions());
+        var action = Assert.Single(ActionsOf(new() { ["tasks"] = notes.Tasks }));
         Assert.StartsWith("The expiry task of b has been failing since 2030-01-02 03:04:05 UTC", action);
         Assert.DoesNotContain('\e', action);
     }
+
+    private static IEnumerable<string> ActionsOf(JsonObject listing) =>
+        TableHealth.Of(listing).Select(static finding => finding.ToString());
 }

@@ -43,8 +43,8 @@ internal static class WaitCommand
         """;
 
     private const string DataDetails = """
-        A node has its data when it has refilled an empty store, has copied the keys of every consistent type, and has
-        received the hints of the reachable members. A majority of the members must confirm this.
+        A node has its data when it serves requests, its store has no known damage, it has refilled its replicas, and it
+        has received the hints and the consistent writes that it missed. A majority of the members must confirm this.
 
         Examples:
           dynamo wait has-data                      the node at --url

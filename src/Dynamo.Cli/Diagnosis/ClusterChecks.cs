@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using Dynamo.Cli.Http;
-using Dynamo.Core;
+using Dynamo.Http;
 
 namespace Dynamo.Cli.Diagnosis;
 
@@ -11,7 +11,7 @@ internal static class ClusterChecks
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan MaxClockSkew = TimeSpan.FromSeconds(5);
 
-    /// <summary>Checks every member's clock, status, certificates and version.</summary>
+    /// <summary>Reports the cluster's findings, and checks every member's clock and limits.</summary>
     /// <param name="url">The address of any node.</param>
     /// <param name="access">The credentials and TLS settings.</param>
     /// <param name="cancel">Cancels the checks.</param>
@@ -23,63 +23,33 @@ internal static class ClusterChecks
         try
         {
             using var client = new NodeClient(url, access, RequestTimeout);
-            var cluster = await client.Json<ClusterResponse>("/admin/cluster", cancel);
+            var health = await ClusterHealth.Read(client, access, cancel);
+            var (cluster, listing, reports) = (health.Cluster, health.Tables.Listing, health.Reports);
             var findings = new List<Finding>();
             if (config is not null) findings.AddRange(CheckConfiguration(config, cluster));
             var members = new MemberConnector(client, cluster.Self, cluster.Id, access);
-            var versions = new SortedSet<string>(StringComparer.Ordinal);
-            var reports = new List<(string, JsonNode?)>();
-            foreach (var member in cluster.Members)
+            foreach (var row in health.Rows)
             {
-                if (member.Url.Length == 0) continue;
-                try
-                {
-                    using var other = (await members.Connect(member.Name, member.Url, RequestTimeout, cancel)).Client;
-                    var before = DateTime.UtcNow;
-                    var report = await other.Json("/admin/node", cancel);
-                    findings.Add(CheckClock(member.Name, report, before, DateTime.UtcNow));
-                    findings.AddRange(CheckStatus(member.Name, report));
-                    findings.AddRange(CertificateChecks.Of(report, member.Name));
-                    reports.Add((member.Name, report));
-                    if (NodeVersions.Describe(report) is { } version) versions.Add(version);
-                    findings.AddRange(await RegionChecks.Run(other, member.Name, cancel));
-                }
-                catch (CommandFailure failure)
-                {
-                    findings.Add(Finding.Warn("node", $"{member.Name}: {failure.Message}", "See 'dynamo status'."));
-                }
+                if (row.Report is not { } report) continue;
+                findings.Add(CheckClock(row.Member.Name, report, row.AskedAt, row.ReceivedAt));
+                findings.AddRange(CheckProcess(row.Member.Name, report));
+                findings.AddRange(await RegionChecks.Run(members, row.Member, RequestTimeout, cancel));
             }
 
-            findings.AddRange(await CheckContacts(new SafetyClient(client, access), cancel));
+            findings.AddRange(ClusterFindings.Of(health).Select(Finding.Of));
             if (isProduction) findings.AddRange(ProductionChecks.OfNodes(cluster.Members, reports));
-            findings.AddRange(await TableChecks.Run(client, cluster.Members.Count, reports, isProduction, cancel));
-            foreach (var problem in EncryptionChecks.KeyFileProblems(reports))
-                findings.Add(Finding.Fail("encryption", problem, ""));
+            findings.AddRange(TableChecks.Of(listing, cluster.Members.Count));
+            findings.AddRange(EncryptionChecks.OfTables(listing, reports));
+            if (isProduction) findings.AddRange(ProductionChecks.OfTables(listing));
             if (EncryptionChecks.OfCluster(reports) is { } encryption) findings.Add(encryption);
-            findings.Add(versions.Count > 1
-                ? Finding.Warn(
-                    "versions", $"Nodes run {string.Join(" and ", versions)}.",
-                    "Finish the rolling upgrade; 'dynamo status' lists the nodes of each version.")
-                : Finding.Ok("versions", $"All nodes that responded run {versions.FirstOrDefault() ?? "an unknown version"}."));
+            var version = reports.Max(static node => NodeVersions.Describe(node.Report)) ?? "an unknown version";
+            if (NodeVersions.Mixed(reports) is null)
+                findings.Add(Finding.Ok("versions", $"All nodes that responded run {version}."));
             return findings;
         }
         catch (CommandFailure failure)
         {
             return [Finding.Fail("cluster", failure.Message, "Pass the address of a running node, or omit --url.")];
-        }
-    }
-
-    private static async Task<IEnumerable<Finding>> CheckContacts(SafetyClient safety, CancellationToken cancel)
-    {
-        try
-        {
-            return (await safety.Problems(cancel) ?? [])
-                .Where(static problem => problem.Is(SafetyProblemKind.NoContacts))
-                .Select(static problem => Finding.Fail("contacts", problem.Message, problem.Remedy));
-        }
-        catch (CommandFailure failure)
-        {
-            return [Finding.Warn("contacts", $"The survey failed: {failure.Message}", "See 'dynamo status'.")];
         }
     }
 
@@ -96,14 +66,11 @@ internal static class ClusterChecks
                 "name", $"{name} is already running at {there}, not at {here}.", "Give this node another name, or permanently stop the other one first.");
     }
 
-    // Checks readiness, rejected peers and the open file limit.
-    private static IEnumerable<Finding> CheckStatus(string name, JsonNode report)
+    // A certificate that needs action is among the cluster's findings.
+    private static IEnumerable<Finding> CheckProcess(string name, JsonObject report)
     {
-        if (report["absence"]?.ToString() is { Length: > 0 } absence)
-            yield return Finding.Fail("node", $"{name} is not accepting requests: {absence}", "Fix the cause and restart the node.");
-        foreach (var rejected in report["refused"] as JsonArray ?? [])
-            yield return Finding.Fail(
-                "node", $"{name} rejects a process at {rejected?["address"]} that claims to be {rejected?["name"]}: {rejected?["why"]}.", "Correct its settings, or stop it.");
+        foreach (var valid in NodeChecks.Certificates(report, name).Where(static finding => !finding.NeedsAction))
+            yield return Finding.Of(valid);
         if (report["max_open_files"]?.GetValue<long>() is { } files && MachineChecks.CheckOpenFiles(files, $" on {name}") is { Level: not "ok" } warning) yield return warning;
     }
 

@@ -64,15 +64,6 @@ internal static class EncryptionChecks
             "SSESpecification has no effect. Turn on encryption at rest (docs/operations/encryption.md).");
     }
 
-    /// <summary>Returns a message with a remedy for each running node whose key file has a problem.</summary>
-    /// <inheritdoc cref="OfCluster" path="/param"/>
-    public static IEnumerable<string> KeyFileProblems(IEnumerable<(string Name, JsonNode? Report)> reports)
-    {
-        foreach (var (name, report) in reports)
-            if (report is JsonObject && (report["storage"] as JsonObject)?["encryption_warning"] is { } warning)
-                yield return $"{name}: {warning}";
-    }
-
     private static string? KeyIdOf(JsonNode report) =>
         (report["storage"] as JsonObject)?["encryption_key_id"]?.ToString();
 }

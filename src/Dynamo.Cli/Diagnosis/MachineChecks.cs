@@ -2,6 +2,8 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
+using Dynamo.Core;
+using Dynamo.Http;
 using Dynamo.Platform;
 using Dynamo.Storage;
 
@@ -44,7 +46,7 @@ internal static class MachineChecks
             .Select(static warning => Finding.Warn("access keys", $"{warning}", "")));
         findings.AddRange((config["token_file_warnings"] as JsonArray ?? [])
             .Select(static warning => Finding.Warn("token file", $"{warning}", "")));
-        findings.AddRange(CertificateChecks.Of(config));
+        findings.AddRange(NodeChecks.Certificates(config).Select(Finding.Of));
         if (!config["has_key"]!.GetValue<bool>())
             findings.Add(Finding.Warn("cluster key", "No key is set, so anyone who knows the cluster's configuration can forge contexts.", "Set dynamo.cluster.key to the same value on all nodes."));
         var others = await Task.WhenAll(config["others"]!.AsArray().Select(other => CheckMember(other!["name"]!.ToString(), other["address"]!.ToString(), cancel)));
@@ -116,8 +118,8 @@ internal static class MachineChecks
         yield return Flush(path);
         if (DiskSpace.Free(path) is not { } free) yield break;
         var reusable = DiskSpace.ReusableIn(path);
-        var usable = DiskNotes.Usable(free, reusable);
-        var message = $"{free >> 20} MiB are free{DiskNotes.AndReusable(reusable)}.";
+        var usable = NodeChecks.UsableBytes(free, reusable);
+        var message = $"{free >> 20} MiB are free{NodeChecks.AndReusable(reusable)}.";
         yield return usable < MinFreeBytes ? Finding.Fail("disk", message, "A node needs at least 1 GiB.")
             : usable < LowFreeBytes
                 ? Finding.Warn(
@@ -227,6 +229,18 @@ internal static class PortOwner
 /// <param name="Advice">The remedy; "" if there is none.</param>
 internal sealed record Finding(string Level, string What, string Sentence, string Advice)
 {
+    public static Finding Of(HealthFinding finding) => new(
+        finding.Severity switch { HealthSeverity.Error => "fail", HealthSeverity.Note => "ok", _ => "warn" },
+        finding.Check switch
+        {
+            // These subjects were released before the checks had names.
+            "no_contacts" => "contacts",
+            "offsite" => "backups",
+            "not_serving" or "rejected_peer" or "unreachable" or "no_report" => "node",
+            var check => check.Replace('_', ' '),
+        },
+        finding.Cause, finding.Remedy);
+
     public static Finding Ok(string subject, string message) => new("ok", subject, message, "");
 
     public static Finding Warn(string subject, string message, string advice) => new("warn", subject, message, advice);

@@ -50,9 +50,10 @@ internal static class ProductionChecks
         var unprotected = offsite?["restore_point"] is null
             ? tables.Select(static table => $"{table["name"]}")
             : (offsite["unprotected"] as JsonArray ?? []).Select(static name => $"{name}");
-        yield return offsite?["problem"] is { } problem
-            ? Finding.Warn("backups", TerminalText.Escape($"{problem}"), "")
-            : NoneLacks(
+
+        // A problem is among the cluster's findings already.
+        if (offsite?["problem"] is null)
+            yield return NoneLacks(
                 "backups", "an off-site backup", "table", unprotected,
                 "Set dynamo.offsite.location, and run 'dynamo offsite start' and 'dynamo offsite wait'.");
 

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Dynamo.Cli.Http;
 using Dynamo.Core;
 
 namespace Dynamo.Cli.Diagnosis;
@@ -8,24 +7,6 @@ namespace Dynamo.Cli.Diagnosis;
 internal static class TableChecks
 {
     private const int PartitionedFromNodes = 10;
-
-    public static async Task<IEnumerable<Finding>> Run(
-        NodeClient node, int nodes, IEnumerable<(string, JsonNode?)> reports, bool isProduction,
-        CancellationToken cancel)
-    {
-        try
-        {
-            var listing = await node.JsonIfFound(HttpMethod.Get, "/admin/tables", cancel);
-            return Of(listing, nodes).Concat(EncryptionChecks.OfTables(listing, reports))
-                .Concat(isProduction ? ProductionChecks.OfTables(listing) : []);
-        }
-        catch (CommandFailure failure)
-        {
-            // A node before version 0.5.0 has no tables, and no endpoint for them.
-            if (!isProduction && failure.ExitCode is not (ExitCode.Unavailable or ExitCode.Unreachable)) return [];
-            return [Finding.Warn("tables", $"They cannot be listed: {failure.Message}", "See 'dynamo status'.")];
-        }
-    }
 
     /// <summary>Returns the findings in a response of <c>/admin/tables</c>.</summary>
     public static IEnumerable<Finding> Of(JsonNode? listing, int nodes)

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Dynamo.Cli.Copy;
 using Dynamo.Cli.Http;
 using Dynamo.Core;
+using Dynamo.Http;
 
 namespace Dynamo.Cli.Diagnosis;
 
@@ -24,10 +25,11 @@ internal sealed record TableNotes(JsonArray? Tables, string? Error)
     /// <summary>The status of off-site backups; null if they are not configured.</summary>
     public JsonNode? Offsite { get; init; }
 
-    private JsonNode? Outage { get; init; }
+    /// <summary>The whole response; null if there is none.</summary>
+    public JsonObject? Listing { get; init; }
 
     /// <summary>Returns the objects of an array that older nodes omit.</summary>
-    public static IEnumerable<JsonObject> Each(JsonNode? array) => (array as JsonArray ?? []).OfType<JsonObject>();
+    public static IEnumerable<JsonObject> Each(JsonNode? array) => HealthJson.Each(array);
 
     /// <summary>Requests the tables. A node before version 0.5.0 has none, and no endpoint for them.</summary>
     public static async Task<TableNotes> Read(NodeClient node, CancellationToken cancel)
@@ -37,6 +39,7 @@ internal sealed record TableNotes(JsonArray? Tables, string? Error)
             var listing = await node.JsonIfFound(HttpMethod.Get, "/admin/tables", cancel);
             return new(listing?["tables"] as JsonArray, null)
             {
+                Listing = listing as JsonObject,
                 DeletedTables = listing?["deleted_tables"] as JsonArray,
                 Tasks = listing?["tasks"] as JsonArray,
                 Offsite = listing?["offsite"],
@@ -45,8 +48,7 @@ internal sealed record TableNotes(JsonArray? Tables, string? Error)
         }
         catch (CommandFailure failure)
         {
-            // The status command reports the cause, such as a lost majority, among its actions.
-            return new(null, failure.ExitCode == ExitCode.Unavailable ? failure.Message : null);
+            return new(null, failure.Message);
         }
     }
 
@@ -62,27 +64,12 @@ internal sealed record TableNotes(JsonArray? Tables, string? Error)
             table["stream_delayed"] = outage is not null && (bool)table["stream"]!;
         }
 
-        return this with { Tables = tables, Outage = outage };
+        return this with { Tables = tables };
     }
-
-    /// <summary>Returns the action that ends an outage.</summary>
-    public IEnumerable<string> UrgentActions() => Outage is null ? [] : [$"{Outage["message"]} {Outage["remedy"]}"];
-
-    /// <summary>Returns the actions for global tables, failing tasks and damaged backups.</summary>
-    public IEnumerable<string> Actions() =>
-    [
-        .. ReplicaNotes.Actions(Tables).Take(MaxShown),
-        .. new[] { (string?)Offsite?["problem"] }.OfType<string>().Select(static text => TerminalText.Escape(text)),
-        .. TaskNotes.Failing(Tasks).Take(MaxShown),
-        .. Each(DamagedBackups).Take(MaxShown).Select(static backup =>
-            $"The backup {backup["name"]} of {backup["table"]} is damaged: {backup["damage"]}. Take a new one, "
-            + $"salvage what you need, and delete {backup["arn"]}; see docs/operations/table-backups.md."),
-    ];
 
     /// <summary>Returns the lines to print, which are none for a cluster without tables.</summary>
     public IEnumerable<string> Lines()
     {
-        if (Error is not null) yield return $"DynamoDB tables cannot be listed: {Error}";
         var tables = Each(Tables).OrderByDescending(static table => (bool?)table["stream_delayed"]);
         foreach (var line in Section("DynamoDB tables", [.. tables.Select(Line)])
             .Concat(Section("Deleted tables", [.. Each(DeletedTables).Select(Line)]))

@@ -9,13 +9,6 @@ internal static class TaskNotes
 {
     public static string Line(JsonNode task) => $"{Name(task)}: {string.Join(", ", Describe(task))}";
 
-    /// <summary>Returns an action for each task that keeps failing.</summary>
-    public static IEnumerable<string> Failing(JsonArray? tasks) =>
-        from task in TableNotes.Each(tasks)
-        where task["failing_since"] is not null
-        select $"The {task["kind"]} task of {task["table"]} has been failing since {Time(task["failing_since"]!)}: "
-            + $"{Error(task).TrimEnd('.')}. Fix the cause; see docs/operations/table-status.md.";
-
     private static IEnumerable<string> Describe(JsonNode task)
     {
         if ((double?)task["progress"] is { } progress) yield return $"{Math.Floor(100 * progress)}% done";

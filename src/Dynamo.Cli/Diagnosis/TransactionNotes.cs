@@ -15,17 +15,6 @@ internal static class TransactionNotes
         long Total(string name) => reports.Sum(report => CountOf(report, name));
     }
 
-    /// <summary>Returns the action for stalled transactions, or null if there are none.</summary>
-    /// <remarks>Every owner of a locked key counts its transaction, so the numbers are not added.</remarks>
-    public static string? Stalled(IEnumerable<JsonNode?> reports)
-    {
-        var nodes = reports.Where(static report => CountOf(report, "stalled") > 0)
-            .Select(static report => $"{CountOf(report, "stalled")} on {report!["name"]}").ToList();
-        return nodes.Count == 0 ? null
-            : $"Transactions are stalled, and their keys are locked: {string.Join(", ", nodes)}. They end "
-            + "automatically once their keys and records have a majority. Start the nodes that are down.";
-    }
-
     // Nodes older than 0.5.0 report no transactions.
     private static long CountOf(JsonNode? report, string name) =>
         ((report as JsonObject)?["transactions"] as JsonObject)?[name] is JsonValue value

@@ -38,6 +38,6 @@ internal sealed class GroupWait(Func<string, bool> concerns, Action<string> onPr
         problem.Is(SafetyProblemKind.Unverified) || problem.Is(SafetyProblemKind.Unresponsive);
 
     private bool IsRelevant(SafetyFinding problem) =>
-        (IsGap(problem) || (problem.Type is not null && !problem.Is(SafetyProblemKind.NoRedundancy)))
+        (problem.NeedsOperator || (problem.Type is not null && !problem.Is(SafetyProblemKind.NoRedundancy)))
         && (problem.Node is null || concerns(problem.Node));
 }

@@ -104,7 +104,8 @@ internal sealed class SafetyClient(NodeClient node, NodeAccess? access)
         }
     }
 
-    private static SafetyFinding Unverified(Exception fault) => new(
+    /// <summary>Returns the problem of a survey that has failed.</summary>
+    public static SafetyFinding Unverified(Exception fault) => new(
         SafetyFinding.NameOf(SafetyProblemKind.Unverified),
         $"It is unknown whether the nodes have their data: {fault.Message}", "Try again.");
 
@@ -138,14 +139,20 @@ internal sealed class SafetyClient(NodeClient node, NodeAccess? access)
 internal sealed record SafetyFinding(string Kind, string Message, string Remedy, string? Node = null, string? Type = null)
 {
     /// <summary>Whether the problem may last until an operator intervenes.</summary>
-    public bool NeedsOperator =>
-        Is(SafetyProblemKind.MajorityLost) || Is(SafetyProblemKind.Unresponsive) || Is(SafetyProblemKind.Unverified);
+    public bool NeedsOperator => Is(SafetyProblemKind.MajorityLost) || Is(SafetyProblemKind.Damaged)
+        || Is(SafetyProblemKind.Unresponsive) || Is(SafetyProblemKind.Unverified);
 
     /// <summary>Whether keys are unavailable, or may be.</summary>
     public bool EndangersKeys =>
         Is(SafetyProblemKind.MajorityLost) || Is(SafetyProblemKind.NoMajority) || Is(SafetyProblemKind.Unverified);
 
-    public static string NameOf(SafetyProblemKind kind) => JsonNamingPolicy.SnakeCaseLower.ConvertName(kind.ToString());
+    public static string NameOf(SafetyProblemKind kind) => SafetyProblem.NameOf(kind);
+
+    /// <summary>Returns the problem as a finding. A kind from a later release has an unknown severity.</summary>
+    public HealthFinding ToFinding() => new(
+        Enum.GetValues<SafetyProblemKind>().Where(Is).Select(SafetyProblem.SeverityOf)
+            .FirstOrDefault(HealthSeverity.Unknown),
+        Kind, Node ?? Type ?? "", Message, Remedy);
 
     public bool Is(SafetyProblemKind kind) => Kind == NameOf(kind);
 

@@ -7,12 +7,13 @@ namespace Dynamo.DynamoDb;
 /// <summary>The source of a node's <see cref="TableDirectory"/>. It needs no DynamoDB port.</summary>
 internal static class TableSummaries
 {
-    /// <summary>Makes a node's telemetry read its tables through a port.</summary>
+    /// <summary>Makes a node's telemetry read its tables and its health through a port.</summary>
     public static void Attach(NodeTelemetry telemetry, INodePort node, string region)
     {
         var catalog = new Catalog(node, TimeProvider.System) { Region = region };
         var images = new ImageNeed(node, TimeProvider.System);
         telemetry.Tables.Source = withHistories => Read(catalog, withHistories, images);
+        NodeHealth.Attach(telemetry, node);
     }
 
     private static async Task<OffsiteSummary?> ReadOffsite(TableStore store, IEnumerable<TableDefinition> tables)

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Dynamo.Platform;
 
 namespace Dynamo.Http;
@@ -44,10 +45,17 @@ internal static class AdminEndpoints
 
     public static async Task Node(HttpRequestContext ctx)
     {
-        var status = await ctx.Node.Status().ConfigureAwait(false);
-        await HttpResponses.JsonObject(ctx, json =>
+        var document = await Describe(ctx.Node).ConfigureAwait(false);
+        await HealthJson.Respond(ctx, document, NodeHealth.Of(ctx.Node, document)).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns the document of <c>/admin/node</c>, without its findings.</summary>
+    public static async Task<JsonObject> Describe(INodePort node)
+    {
+        var status = await node.Status().ConfigureAwait(false);
+        return HealthJson.Document(json =>
         {
-            json.WriteString("name", ctx.Node.Self.Name);
+            json.WriteString("name", node.Self.Name);
             json.WriteNumber("pid", status.ProcessId);
             json.WriteBoolean("serving", status.Absence.Length == 0);
             json.WriteString("absence", status.Absence.Length == 0 ? null : status.Absence);
@@ -59,7 +67,7 @@ internal static class AdminEndpoints
             foreach (var (owner, count) in status.Hints) json.WriteNumber(owner, count);
             json.WriteEndObject();
             json.WriteNumber("exchanges", status.Counters.GetValueOrDefault(CounterNames.Exchanges));
-            var reading = ctx.Node.Reading();
+            var reading = node.Reading();
             json.WriteStartObject("storage");
             json.WriteString("engine", status.Engine);
             json.WriteString("error", status.StorageError);
@@ -76,7 +84,7 @@ internal static class AdminEndpoints
             json.WriteEndObject();
             json.WriteNumber("requests_in_flight", status.RequestsInFlight);
             json.WriteString("version", typeof(AdminEndpoints).Assembly.GetName().Version?.ToString(3));
-            if (ctx.Node.Link?.Progress is { Problem.Length: > 0 } link)
+            if (node.Link?.Progress is { Problem.Length: > 0 } link)
                 json.WriteString("link_problem", $"Replication to {link.Name} is delayed. {link.Problem}");
             json.WriteString("asking", status.Asking.Length == 0 ? null : status.Asking);
             json.WriteString("clock", DateTime.UtcNow);
@@ -120,7 +128,11 @@ internal static class AdminEndpoints
                 json.WriteString("address", refused.Address);
                 json.WriteString("why", refused.Why);
             });
-        }).ConfigureAwait(false);
+            if (node.Telemetry() is not { } telemetry) return;
+            json.WriteStartObject("shared_settings");
+            foreach (var (setting, value) in telemetry.Health.SharedSettings) json.WriteString(setting, value);
+            json.WriteEndObject();
+        });
     }
 
     /// <summary>Starts a repair (POST) or returns the anti-entropy progress (GET).</summary>

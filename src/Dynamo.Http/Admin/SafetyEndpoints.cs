@@ -1,5 +1,3 @@
-using System.Text.Json;
-
 namespace Dynamo.Http;
 
 /// <summary>The endpoints that report whether nodes have their data, and whether they may be stopped.</summary>
@@ -20,7 +18,8 @@ internal static class SafetyEndpoints
             });
             json.WriteObjects("problems", report.Problems, problem =>
             {
-                json.WriteString("kind", JsonNamingPolicy.SnakeCaseLower.ConvertName(problem.Kind.ToString()));
+                json.WriteString("kind", SafetyProblem.NameOf(problem.Kind));
+                json.WriteString("severity", problem.ToFinding().SeverityName);
                 if (!problem.Node.IsNone) json.WriteString("node", problem.Node.Name);
                 if (problem.Type is { } type) json.WriteString("type", type);
                 if (problem.Partitions > 0) json.WriteNumber("partitions", problem.Partitions);

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Dynamo.Telemetry;
 using Microsoft.AspNetCore.Http;
 
@@ -41,7 +42,14 @@ internal static class TablesEndpoint
             .ConfigureAwait(false);
     }
 
-    private static Task Write(HttpRequestContext ctx, TableListing listing) => HttpResponses.JsonObject(ctx, json =>
+    private static Task Write(HttpRequestContext ctx, TableListing listing)
+    {
+        var document = Describe(listing, ctx.Node.View());
+        return HealthJson.Respond(ctx, document, TableHealth.Of(document));
+    }
+
+    /// <summary>Returns the document of <c>/admin/tables</c>, without its findings.</summary>
+    public static JsonObject Describe(TableListing listing, ClusterView? view) => HealthJson.Document(json =>
     {
         json.WriteObjects("tables", listing.Tables, table => WriteTable(json, table, listing.HistoryOf(table)));
         json.WriteObjects("deleted_tables", listing.Deleted, deleted =>
@@ -66,7 +74,7 @@ internal static class TablesEndpoint
             JsonSerializer.Serialize(json, offsite, SnakeCase);
         }
 
-        if (ctx.Node.View() is not { FormatLevel: >= GroupOwners.Level } view) return;
+        if (view is not { FormatLevel: >= GroupOwners.Level }) return;
         var owners = GroupOwners.Of(view, TableType.CatalogKey("any"));
         json.WriteStrings("catalog_owners", owners.Select(static owner => owner.Name));
     });

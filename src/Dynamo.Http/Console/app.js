@@ -5,6 +5,7 @@ import { drawConvergence, drawLocalNode } from "./activity.js";
 import { drawAvailability } from "./availability.js";
 import { openBuckets } from "./buckets.js";
 import { listenForFinds, openFind } from "./find.js";
+import { bannerOf } from "./findings.js";
 import { clock, plural } from "./format.js";
 import { setCluster, listenForKeys, openKey } from "./keys.js";
 import { drawLink, addLinkBanner } from "./link.js";
@@ -131,11 +132,10 @@ function drawBanners() {
 
 function addStatusBanners(addBanner) {
   const { cluster, node } = state;
-  if (node.absence) addBanner("bad", h("b", null, "This node is not serving requests: "), node.absence);
-  if (node.storage.error) addBanner("bad", h("b", null, "Storage is failing: "), node.storage.error);
   addSafetyBanners(state.safety, addBanner);
-  if (node.transactions?.stalled > 0) addBanner("bad", h("b", null, `${cluster.self} has ${plural(node.transactions.stalled, "stalled transaction")}. `),
-    "The keys stay locked until they and the transaction's record have a majority. Start the nodes that are down.");
+  // The survey and the link have their own banners.
+  for (const finding of node.findings.filter(({ check }) => !["refilling", "catching_up", "link"].includes(check)))
+    addBanner(...bannerOf(finding));
   const unreachable = rows(cluster).filter((row) => !row.reachable && row.step !== "gone");
   const downMembers = unreachable.filter((row) => !row.states.includes("joining")).map((row) => row.name);
   const joiners = unreachable.filter((row) => row.states.includes("joining")).map((row) => row.name);

@@ -3,8 +3,7 @@ import { $, h, show } from "./dom.js";
 import { TABLE_TYPE } from "./dynamodb.js";
 import { setOutage } from "./table-health.js";
 
-const urgent = ["majority_lost", "no_majority"];
-const catchingUp = ["refilling", "groups_missing"];
+const catchingUp = ["refilling", "groups_missing", "catching_up"];
 
 // report is the latest /admin/safety response, or null if the request failed.
 export function drawSafety(report) {
@@ -19,7 +18,7 @@ export function addSafetyBanners(report, addBanner) {
   const problems = report?.problems ?? [];
   const outage = report?.table_outage;
   const isExplained = ({ kind, type }) => kind === "no_majority" && type === TABLE_TYPE && outage?.start.length > 0;
-  for (const { message, remedy } of [...outage ? [outage] : [], ...problems.filter((problem) => urgent.includes(problem.kind) && !isExplained(problem))])
+  for (const { message, remedy } of [...outage ? [outage] : [], ...problems.filter((problem) => problem.severity === "error" && !isExplained(problem))])
     addBanner("bad", h("b", null, `${message} `), remedy);
   // A membership change has its own banner.
   if (problems.some(({ kind }) => kind === "ring_changing" || kind === "majority_lost")) return;

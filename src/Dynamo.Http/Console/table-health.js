@@ -1,5 +1,6 @@
 // The outages, background tasks and damaged backups of tables.
 import { bar, h, table } from "./dom.js";
+import { bannerOf } from "./findings.js";
 import { count, rate, utcTime } from "./format.js";
 import { card } from "./forms.js";
 
@@ -36,12 +37,12 @@ const taskColumns = [
 
 // Returns the parts of an /admin/tables response about the table with a name, or about all tables.
 export function healthCards(listing, name) {
-  const [tasks, damaged] = [listing?.tasks, listing?.damaged_backups].map((all = []) => all.filter((row) => !name || row.table === name));
+  const tasks = (listing?.tasks ?? []).filter((task) => !name || task.table === name);
+  const findings = (listing?.findings ?? []).filter(({ subject }) => !name || subject === name).slice(0, MAX_TASKS);
   const offsite = !name && listing?.offsite;
   return [
-    offsite && card("offsite", "Off-site backups", offsite.problem && h("p", { class: "banner bad" }, offsite.problem),
-      offsite.lines.map((line) => h("p", null, line))),
-    damaged.map((backup) => h("p", { class: "banner bad" }, h("b", null, `The backup ${backup.name} of ${backup.table} is damaged: `), `${backup.damage}.`)),
+    findings.map(bannerOf).map(([kind, ...content]) => h("p", { class: `banner ${kind}` }, ...content)),
+    offsite && card("offsite", "Off-site backups", offsite.lines.map((line) => h("p", null, line))),
     tasks.length > 0 && card(name ? "table-tasks" : "tasks", "Background tasks", table("tasks", taskColumns, tasks.slice(0, MAX_TASKS), () => null),
       tasks.length > MAX_TASKS && h("p", { class: "quiet" }, `And ${count(tasks.length - MAX_TASKS)} more.`)),
   ];

@@ -13,8 +13,12 @@ internal static class MetricsEndpoint
     public static async Task Get(HttpRequestContext ctx)
     {
         if (ctx.Node.Telemetry() is { } telemetry)
+        {
             await telemetry.Tables.Refresh().WaitAsync(TablesTimeout)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await telemetry.HealthGauge.Refresh().ConfigureAwait(false);
+        }
+
         var body = Encoding.UTF8.GetBytes(Write(ctx.Node.Reading()));
         await HttpResponses.Bytes(ctx.Http, 200, "text/plain; version=0.0.4; charset=utf-8", body).ConfigureAwait(false);
     }
