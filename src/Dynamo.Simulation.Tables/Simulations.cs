@@ -29,7 +29,7 @@ internal static class Simulations
     public static ImmutableArray<PlantedBug> Bugs { get; } =
     [
         .. PlantedBug.All, .. TableMutant.All, .. StaleReadMutants.All, .. SwapMutants.All, .. RegionHooks.Bugs,
-        .. OffsiteMutant.Bugs, .. VectorMutants.All,
+        .. OffsiteMutant.Bugs, .. VectorMutants.All, .. HealthMutants.OfVoters(Tables),
     ];
 
     public static IReadOnlyList<PaperExperiment> Experiments { get; } =

@@ -44,6 +44,7 @@ internal sealed class TableRun
 
             // The history of an unfinished run lacks the writes that are in flight.
             if (livenessViolation is null) TableChecker.Check(_journal, _cluster.ClockError);
+            if (_journal.Verdict.IsClean) livenessViolation ??= new HealthDrill(Simulator, _journal.Verdict).Run();
             if (_journal.Verdict.IsClean) livenessViolation ??= new CarelessPhase(_cluster, _journal).Run();
         }
         catch (Exception error)

@@ -65,6 +65,8 @@ internal sealed class SimulatedNode(int index, NodeId name, SimulatedDisk disk, 
     /// <summary>The time until which disk operations may fail.</summary>
     public long DiskFailsUntil { get; set; }
 
+    public DiskFullness FullDisk { get; set; }
+
     /// <summary>The response callbacks of pending client requests, by request id.</summary>
     public SortedDictionary<ulong, Action<Outcome?>> Clients { get; } = [];
 

@@ -16,6 +16,8 @@ public sealed class SimulationRun
     private readonly IndexWorkload _indexes;
     private readonly WatchWorkload _watches;
     private readonly Trace _trace;
+    private Verdict _verdict = new();
+    private string? _untrueReport;
 
     private SimulationRun(SimulationEnvironment environment, Mutant? mutant, TextWriter? output)
     {
@@ -67,7 +69,7 @@ public sealed class SimulationRun
         string? crash = null, livenessViolation = null;
         try
         {
-            livenessViolation = run.RunPhases();
+            livenessViolation = run.RunPhases() ?? run.Check();
         }
         catch (Exception fault)
         {
@@ -91,6 +93,8 @@ public sealed class SimulationRun
         if (_simulator.Environment.QueriesDuringHandoff) _indexes.QueryDuringHandoff();
         _watches.Start();
         _faults.Start();
+        new SafetyAuditor(_simulator, (node, what) => _untrueReport ??= $"At {_simulator.Now / 1e6:F6} s, {node.Name} {what}.")
+            .Start();
         _workload.Start();
         _counters.Start();
         _data.Start();
@@ -130,6 +134,16 @@ public sealed class SimulationRun
         return _simulator.IsQuiescent ? null : $"{_simulator.RequestsLeft} requests of the final reads never completed.";
     }
 
+    // The checkers assume a final state, which an unfinished run does not have, and which the drill disturbs.
+    private string? Check()
+    {
+        _simulator.RecordEnd(Keys);
+        _verdict = Checker.CheckAll(_simulator.Recorder.History);
+        if (_untrueReport is not null) _verdict.Add(SafetyAuditor.Name, _untrueReport);
+        _simulator.RecordsDisks = false;
+        return _verdict.IsClean ? new HealthDrill(_simulator, _verdict).Run() : null;
+    }
+
     // Retries, because creation is rejected until all nodes know that the cluster supports bucket types.
     private void CreateType()
     {
@@ -146,15 +160,13 @@ public sealed class SimulationRun
     private SimulationReport Report(string? crash, string? livenessViolation, TimeSpan wallTime)
     {
         var history = _simulator.Recorder.History;
-        _simulator.RecordEnd(Keys);
-        // The checkers assume a final state, which an unfinished run does not have.
-        var verdict = crash is null && livenessViolation is null ? Checker.CheckAll(history) : new Verdict();
+        if (crash is not null || livenessViolation is not null) history.HintsLeft = _simulator.HintsLeft;
         return new SimulationReport
         {
             Environment = _simulator.Environment,
             Crash = crash,
             NotLive = livenessViolation,
-            Verdict = verdict,
+            Verdict = _verdict,
             Acknowledged = history.Operations.Count(static o => o.IsAcknowledgedWrite),
             SiblingsMax = history.SiblingsSeen,
             HintsLeft = history.HintsLeft,

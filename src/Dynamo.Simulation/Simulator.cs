@@ -80,7 +80,7 @@ internal sealed partial class Simulator
     public Func<SimulatedNode, INodeLayer>? CreateLayer { get; set; }
 
     /// <summary>Whether the <see cref="Recorder"/> sees the disks, which only the white-box checkers need.</summary>
-    public bool RecordsDisks { get; init; } = true;
+    public bool RecordsDisks { get; set; } = true;
 
     public ContextCodec Contexts { get; }
 
@@ -546,9 +546,12 @@ internal sealed partial class Simulator
 
     private void EndSync(SimulatedNode node)
     {
-        var fails = node.DiskFailsUntil > Now && !Healed && _diskRandom.Chance(0.5);
+        var fails = node.FullDisk != DiskFullness.None
+            || (node.DiskFailsUntil > Now && !Healed && _diskRandom.Chance(0.5));
         if (fails) Recorder.History.WritesFailed = true;
         var ended = node.Disk.EndSync(fails);
+        if (node.FullDisk == DiskFullness.FailsBarriers)
+            ended = ended.ConvertAll(static synced => (synced.Write, new WriteResult("The disk is full.")));
         Trace.AddToHash(Now, EventKind.Synced, node.Index, (ulong)ended.Count * 2 + (fails ? 1UL : 0));
         foreach (var (write, result) in ended)
             if (result.Ok) OnDurable(node, write);

@@ -115,7 +115,7 @@ internal static class ClusterFindings
             if (values.Count > 1)
                 yield return new(
                     Warning, "settings_differ", "", $"The nodes disagree on {setting.Key}: {string.Join("; ", values)}.",
-                    "Give every node the same setting, and reload or restart those that you have changed.");
+                    "Make the files agree, and run 'dynamo reload'.");
         }
     }
 }

@@ -41,6 +41,8 @@ internal sealed class SimulatedDisk : INodeStore, IRowRebuilder
     /// <summary>The state that survives a crash, except for changes that are only in a lying disk's cache.</summary>
     public StoreImage Durable => _image;
 
+    public bool IsDamaged { get; set; }
+
     public bool IsSyncing => _inFlight > 0;
 
     /// <summary>The number of rows in the current sync.</summary>

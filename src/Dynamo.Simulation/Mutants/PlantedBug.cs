@@ -181,6 +181,7 @@ public sealed class PlantedBug
         new("ignore-shared-replicas", FaultProfile.Consistent,
             "it counts as safe to stop a node that shares a group with one that lacks it",
             static _ => new IgnoreSharedReplicas()),
+        .. HealthMutants.OfBuckets,
         new("miss-rollback", FaultProfile.Consistent, "a store that was rolled back to a snapshot keeps its voter id",
             static _ => new MissRollback()),
         new("ignore-damage", FaultProfile.Consistent, "a voter treats a corrupt row as missing and keeps voting",

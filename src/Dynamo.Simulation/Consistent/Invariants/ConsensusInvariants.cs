@@ -42,7 +42,7 @@ internal sealed class ConsensusInvariants
         }
     }
 
-    private void Violate(SimulatedNode node, string description)
+    public void Violate(SimulatedNode node, string description)
     {
         FirstViolation ??= $"At {_simulator.Now / (double)Second:0.000000} s, {node.Name} {description}.";
         _simulator.Trace.WriteLine(_simulator.Now, node.Name.Name, $"violates an invariant: it {description}");

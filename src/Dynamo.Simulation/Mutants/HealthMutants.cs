@@ -1,0 +1,72 @@
+using System.Collections.Immutable;
+using Dynamo.Core;
+
+namespace Dynamo.Simulation;
+
+/// <summary>Planted bugs that make a health report untrue.</summary>
+internal static class HealthMutants
+{
+    public static ImmutableArray<PlantedBug> OfBuckets =>
+    [
+        new("count-damaged", "calm", "a damaged store counts as a replica",
+            static _ => new Overlook(SafetyProblemKind.Damaged)),
+        new("count-hinted", "calm", "a replica counts although hints are waiting for it",
+            static _ => new Overlook(SafetyProblemKind.HintsPending)),
+        new("trust-new-owners", "calm", "the new owners after a raised n_val count before they have refilled",
+            static _ => new TrustNewOwners()),
+    ];
+
+    /// <summary>Returns the bugs of voters, given a profile in which the drill uses consistent keys.</summary>
+    public static ImmutableArray<PlantedBug> OfVoters(string consistent) =>
+    [
+        new("count-lagging", consistent, "a voter counts before it has caught up",
+            static _ => new Overlook(SafetyProblemKind.CatchingUp)),
+        new("conceal-full-disk", consistent, "a voter whose writes fail does not have its peers keep their journals",
+            static _ => new ConcealFullDisk()),
+        new("forget-gap", consistent, "a journal's gap is confirmed without being stored",
+            static _ => new ForgetGap()),
+    ];
+
+    private sealed class Overlook(SafetyProblemKind kind) : Mutant
+    {
+        public override Outcome OnReply(Outcome outcome) => outcome is SafetyReport report
+            ? report with { Problems = report.Problems.RemoveAll(problem => problem.Kind == kind) }
+            : outcome;
+    }
+
+    private sealed class TrustNewOwners : Mutant
+    {
+        private bool _isRaised;
+
+        public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(
+            NodeId from, NodeId to, Message message) => [(from, to, Alter(message))];
+
+        public override Message OnLocalSend(NodeId node, Message message) => Alter(message);
+
+        private Message Alter(Message message)
+        {
+            _isRaised |= message is PropertySync { Bucket: HealthDrill.Bucket };
+            return message switch
+            {
+                ReplicaGetReply reply when _isRaised => reply with { IsUnfilled = false },
+                ListPageReply reply when _isRaised => reply with { IsUnfilled = false },
+                _ => message,
+            };
+        }
+    }
+
+    private sealed class ConcealFullDisk : Mutant
+    {
+        public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(
+            NodeId from, NodeId to, Message message) =>
+            message is VoterProbe probe && probe.Id == RequestId.None ? [] : [(from, to, message)];
+    }
+
+    private sealed class ForgetGap : Mutant
+    {
+        public override IReadOnlyList<StoreChange> OnWrite(SimulatedDisk disk, IReadOnlyList<StoreChange> changes) =>
+            changes is [StoreChange.PutCell cell] && cell.Name.StartsWith("compared/", StringComparison.Ordinal)
+                ? []
+                : changes;
+    }
+}
