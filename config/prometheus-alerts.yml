@@ -25,6 +25,25 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is not responding to scrapes."
           runbook: docs/operations/alerts.md#alert-node-down
+      - alert: DynamoHealthError
+        # This rule and the next leave out the checks that have rules of their own.
+        expr: >-
+          dynamo_health_findings{severity="error",check!~"storage|not_serving|invariant|transactions_stalled|offsite"} > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The health check {{ $labels.check }} fails on {{ $labels.instance }}."
+          runbook: docs/operations/alerts.md#alert-health-error
+      - alert: DynamoHealthWarning
+        expr: >-
+          dynamo_health_findings{severity="unknown"} > 0 or dynamo_health_findings{severity="warning",check!~"disk|refilling|catching_up|clock|certificate|change_log|link|offsite|task_failing|replica"} > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The health check {{ $labels.check }} warns or cannot run on {{ $labels.instance }}."
+          runbook: docs/operations/alerts.md#alert-health-warning
       - alert: DynamoNodeUnreachable
         expr: dynamo_node_reachable == 0
         for: 2m
@@ -174,7 +193,7 @@ groups:
           summary: "A membership change is making no progress on {{ $labels.instance }}."
           runbook: docs/operations/alerts.md#alert-change-stuck
       - alert: DynamoRefilling
-        expr: dynamo_refilling == 1 and dynamo_serving == 1
+        expr: sum without (check, severity) (dynamo_health_findings{check=~"refilling|catching_up"}) > 0
         for: 15m
         labels:
           severity: warning
@@ -192,7 +211,7 @@ groups:
           summary: "Consensus groups on {{ $labels.instance }} are not recovering, and may have lost their majority."
           runbook: docs/operations/alerts.md#alert-consistent-groups-stuck
       - alert: DynamoInvariantViolated
-        expr: dynamo_invariant_violations > 0
+        expr: sum without (check, severity) (dynamo_health_findings{check="invariant"}) > 0
         for: 1m
         labels:
           severity: critical
@@ -200,7 +219,7 @@ groups:
           summary: "{{ $labels.instance }} has violated a consensus invariant, and has stopped voting on some keys."
           runbook: docs/operations/alerts.md#alert-invariant-violated
       - alert: DynamoTransactionsStalled
-        expr: dynamo_transactions_stalled > 0
+        expr: dynamo_transactions_stalled and sum without (check, severity) (dynamo_health_findings{check="transactions_stalled"}) > 0
         for: 2m
         labels:
           severity: critical
@@ -218,7 +237,7 @@ groups:
           summary: "Most transactions on {{ $labels.instance }} are canceled by conflicts."
           runbook: docs/operations/alerts.md#alert-transaction-conflicts
       - alert: DynamoChangeLogBehind
-        expr: dynamo_change_log_lag_seconds > 30
+        expr: dynamo_change_log_lag_seconds and sum without (check, severity) (dynamo_health_findings{check="change_log"}) > 0
         for: 2m
         labels:
           severity: warning

@@ -106,7 +106,8 @@ public sealed class ClusterCommandTests : IAsyncLifetime
 
         Assert.Equal(1, run.ExitCode);
         Assert.Contains($"1. {skew} Synchronize the clocks with NTP, then restart the affected nodes.\n", run.Text);
-        Assert.DoesNotContain("2. ", run.Text);
+        Assert.Contains("2. node2 is reachable from the cluster but not from this machine", run.Text);
+        Assert.DoesNotContain("3. ", run.Text);
     }
 
     [Fact]

@@ -89,8 +89,15 @@ internal sealed class FakeNode : IAsyncDisposable
         // Kestrel reuses its header collection for the next request.
         var headers = new HeaderDictionary(http.Request.Headers.ToDictionary(h => h.Key, h => h.Value, StringComparer.OrdinalIgnoreCase));
         Requests.Add(new RecordedNodeRequest(http.Request.Method, target, headers, body.ToArray()));
-        if (_handlers.TryGetValue($"{http.Request.Method} {target}", out var handler)) await handler(http.Response);
-        else http.Response.StatusCode = 404;
+        if (_handlers.TryGetValue($"{http.Request.Method} {target}", out var handler))
+        {
+            await handler(http.Response);
+            return;
+        }
+
+        // This is how a release without tables responds.
+        http.Response.StatusCode = 404;
+        if (target == "/admin/tables") await http.Response.WriteAsync("not found\n");
     }
 }
 

@@ -36,7 +36,8 @@ public class ProductionChecksTests
               "offsite": {{offsite}} }
             """);
 
-        Assert.Equal(expected, Warnings(ProductionChecks.OfTables(listing)));
+        var health = Dynamo.Http.TableHealth.Of(listing!.AsObject()).Select(Finding.Of);
+        Assert.Equal(expected, Warnings(health.Concat(ProductionChecks.OfTables(listing))));
     }
 
     private static string Warnings(IEnumerable<Finding> findings) =>
