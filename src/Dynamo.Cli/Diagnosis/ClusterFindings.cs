@@ -52,8 +52,9 @@ internal static class ClusterFindings
             // Data moves during a membership change as a matter of course, and lost groups do not return by waiting.
             if (problem.ToFinding().Severity == Warning && (health.IsRingChanging
                 || problems.Any(lost => lost.Is(Kind.MajorityLost) && lost.Type == problem.Type))) return true;
+            if (problem.Is(Kind.UnmergedRows)) return ofNodes.Exists(finding => finding.Check == problem.Kind);
             return !problem.Is(Kind.NoContacts) && ofNodes.Exists(finding => finding.Subject == problem.Node
-                && (problem.Is(Kind.Damaged) ? finding.Check == "storage"
+                && (problem.Is(Kind.Damaged) ? finding.Check is "storage" or "corrupt_rows" or "scrub_failed"
                     : finding.Check is "unreachable" or "rejected_peer" or "not_serving" or "refilling"));
         }
     }

@@ -140,7 +140,7 @@ internal sealed record SafetyFinding(string Kind, string Message, string Remedy,
 {
     /// <summary>Whether the problem may last until an operator intervenes.</summary>
     public bool NeedsOperator => Is(SafetyProblemKind.MajorityLost) || Is(SafetyProblemKind.Damaged)
-        || Is(SafetyProblemKind.Unresponsive) || Is(SafetyProblemKind.Unverified);
+        || Is(SafetyProblemKind.UnmergedRows) || Is(SafetyProblemKind.Unresponsive) || Is(SafetyProblemKind.Unverified);
 
     /// <summary>Whether keys are unavailable, or may be.</summary>
     public bool EndangersKeys =>

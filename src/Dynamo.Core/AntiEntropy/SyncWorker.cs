@@ -87,6 +87,9 @@ public sealed class SyncWorker : INodeMachine
     /// <summary>The cross-cluster replication backlog, or null if there is no link.</summary>
     public LinkProgress? Link => _link.Progress;
 
+    /// <summary>Whether a scrub has found damage that is not repaired. Any thread may read it.</summary>
+    internal bool KnowsDamage { get; private set; }
+
     private bool IsRestoring => _restoration is { IsOver: false };
 
     private Instant NextStep => _exchange is not null ? Instant.Min(_timeoutAt, _resumeAt)
@@ -195,7 +198,12 @@ public sealed class SyncWorker : INodeMachine
     /// <summary>Handles timeouts and starts the next exchange if one is due.</summary>
     public void OnTime(Instant now, Effects effects)
     {
-        _scrubber?.OnTime(now, effects);
+        if (now >= _scrubber?.Deadline)
+        {
+            _scrubber.OnTime(now, effects);
+            KnowsDamage = _scrubber.Progress is { CorruptLeft: > 0 } or { Failed: > 0 };
+        }
+
         if (_view is null) return;
         if (_totalAtRepairStart is not null) ReportProgress(effects);
         _link.OnTime(now, effects);

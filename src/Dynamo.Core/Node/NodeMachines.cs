@@ -16,6 +16,7 @@ internal sealed class NodeMachines(
 {
     private readonly Quarantine _quarantine = new();
     private ScanBudget? _scans;
+    private SyncWorker? _sync;
 
     /// <summary>The source of the latest cluster view, which is null until the first one is published.</summary>
     public required Func<ClusterView?> View { private get; init; }
@@ -60,7 +61,7 @@ internal sealed class NodeMachines(
     public HandoffSender CreateHandoffSender(NodeId owner) => new(owner, store, settings, entropy(), BackgroundShare);
 
     /// <summary>Creates the anti-entropy worker, which also restores from <paramref name="backup"/> if given.</summary>
-    public SyncWorker CreateSyncWorker(INodeStore? backup, Func<ContextCodec> contexts) =>
+    public SyncWorker CreateSyncWorker(INodeStore? backup, Func<ContextCodec> contexts) => _sync =
         new(self, settings, entropy(), backup, BackgroundShare, store, contexts) { TransferRate = TransferRate };
 
     public HintRehoming CreateHintRehoming() => new(store, settings, entropy(), BackgroundShare);
@@ -78,7 +79,8 @@ internal sealed class NodeMachines(
         Quarantine = _quarantine,
     };
 
-    public PageReader CreatePageReader() => new(self, store, settings) { LatestView = View };
+    public PageReader CreatePageReader() =>
+        new(self, store, settings) { LatestView = View, KnowsDamage = () => _sync is { KnowsDamage: true } };
 
     /// <summary>Creates the watch service. It takes its own seed, so that it does not affect the other seeds.</summary>
     public WatchService CreateWatchService(ulong seed) => new(store, settings, seed);

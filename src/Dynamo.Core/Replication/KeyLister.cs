@@ -174,6 +174,9 @@ internal sealed class PageReader(NodeId self, INodeStore store, NodeSettings set
     /// <summary>The source of the node's latest view, which tells the consistent types.</summary>
     public Func<ClusterView?> LatestView { get; init; } = static () => null;
 
+    /// <inheritdoc cref="SyncWorker.KnowsDamage"/>
+    public Func<bool> KnowsDamage { get; init; } = static () => false;
+
     public Instant Deadline => Instant.Never;
 
     public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
@@ -196,7 +199,11 @@ internal sealed class PageReader(NodeId self, INodeStore store, NodeSettings set
                 var listed = groups.Complete(list, KeyLister.Answer(store, list, settings.ListPageKeys));
                 if (IsUnaffected(list.Bucket)) listed = listed with { IsUnfilled = false };
                 if (HintSurvey.IsSurvey(list) && !listed.Failed)
-                    listed = listed with { Keys = listed.Keys.AddRange(MemberCondition.MarkersOf(store, LatestView())) };
+                {
+                    var markers = MemberCondition.MarkersOf(store, LatestView(), KnowsDamage());
+                    listed = listed with { Keys = listed.Keys.AddRange(markers) };
+                }
+
                 effects.Send(from, HintSurvey.WithContacts(listed, list, LatestView()));
                 break;
         }

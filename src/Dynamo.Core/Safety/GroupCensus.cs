@@ -21,6 +21,9 @@ internal sealed class GroupCensus
     /// <summary>The latest configuration that any of the members knows.</summary>
     public GroupConfiguration Latest { get; }
 
+    /// <summary>Whether a member keeps rows that a forced merge has missed.</summary>
+    public bool HasUnmergedRows => _replies.Values.Any(reply => reply.Reports[_offset].Fault == GroupFault.Unmerged);
+
     /// <summary>Whether enough voters have confirmed that they serve requests.</summary>
     public bool HasMajority => Latest.Nodes.Count(IsHeldBy) >= Latest.Majority;
 

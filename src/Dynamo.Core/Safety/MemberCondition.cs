@@ -10,9 +10,9 @@ internal static class MemberCondition
 
     private static readonly Key Damaged = Key.Of("is", "damaged"), NotServing = Key.Of("is", "not-serving");
 
-    public static IEnumerable<Key> MarkersOf(INodeStore store, ClusterView? view)
+    public static IEnumerable<Key> MarkersOf(INodeStore store, ClusterView? view, bool hasCorruptRows)
     {
-        if (store.IsDamaged || store is IStorageEngine { Error: not null }) yield return Damaged;
+        if (hasCorruptRows || store.IsDamaged || store is IStorageEngine { Error: not null }) yield return Damaged;
 
         // Nodes that join or leave reject requests as a matter of course, and the change is an obstacle already.
         if (view is not { SelfIndex: >= 0, Rings: { Next: null } rings }) yield break;

@@ -49,6 +49,7 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
         var owners = GroupOwners.Of(_ring, type, partition, view.FormatLevel);
         _shared.AddGroup(group, owners, voter => group.IsHeldBy(voter) && !behind.Contains(voter)
             && !Unknown.Contains(voter) && !_damaged.Contains(voter) && !_notServing.Contains(voter));
+        if (group.HasUnmergedRows) Count(Kind.UnmergedRows, type);
 
         // Without a majority there is nothing to catch up with.
         foreach (var voter in group.HasMajority ? behind : []) Count(Kind.CatchingUp, type, voter);
@@ -133,7 +134,7 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
             if (_damaged.Contains(node))
                 yield return Of(
                     Kind.Damaged, "has a damaged or failing store, so its replicas do not count.",
-                    "Free up or replace its disk before you stop another node; 'dynamo status' shows the error.");
+                    "Fix it before you stop another node; 'dynamo status' shows the cause.");
             if (_notServing.Contains(node))
                 yield return Of(Kind.NotServing, "is not accepting requests.", "See 'dynamo status'.");
             if (_refilling.Contains(node)) yield return Of(Kind.Refilling, "is refilling from the other replicas.", Wait);
@@ -185,6 +186,9 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
             Kind.NoMajority => (
                 $"The consistent type {type} has no active majority in {partitions}, whose keys may be unavailable.",
                 "Start the nodes that are down, and wait for those that are copying."),
+            Kind.UnmergedRows => (
+                $"A node keeps rows of {type} in {partitions} that an accepted loss did not merge.",
+                "Replace no disk before you have followed the advice of 'dynamo status'."),
             Kind.GroupsMissing => ($"{node} lacks the keys of the consistent type {type} in {partitions}.", Wait),
             _ => ($"The consistent type {type} is moving to new owners in {partitions}.", Wait),
         };

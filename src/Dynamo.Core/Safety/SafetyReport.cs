@@ -82,7 +82,8 @@ internal sealed record SafetyProblem(SafetyProblemKind Kind, string Message, str
     public static HealthSeverity SeverityOf(SafetyProblemKind kind) => kind switch
     {
         SafetyProblemKind.MajorityLost or SafetyProblemKind.NoMajority or SafetyProblemKind.Damaged
-            or SafetyProblemKind.NotServing or SafetyProblemKind.NoContacts => HealthSeverity.Error,
+            or SafetyProblemKind.NotServing or SafetyProblemKind.NoContacts or SafetyProblemKind.UnmergedRows =>
+            HealthSeverity.Error,
         SafetyProblemKind.Unverified or SafetyProblemKind.Unresponsive => HealthSeverity.Unknown,
         SafetyProblemKind.RingChanging or SafetyProblemKind.NoRedundancy => HealthSeverity.Note,
         _ => HealthSeverity.Warning,
@@ -100,6 +101,9 @@ internal enum SafetyProblemKind
 
     /// <summary>Groups have too few active voters at present.</summary>
     NoMajority,
+
+    /// <summary>A member has the only copy of rows that an accepted loss did not merge.</summary>
+    UnmergedRows,
 
     /// <summary>The surveying node does not know the cluster well enough to judge it.</summary>
     Unverified,

@@ -73,10 +73,10 @@ internal sealed class SafetyAuditor(Simulator simulator, Action<SimulatedNode, s
             select (node.Name, $"it had the only copy of {write}");
     }
 
-    // A write to an ordinary bucket can be left with one copy, and with no record of that on any disk. Only an exchange
-    // finds it, which is why the manual asks for a repair before a disk is replaced.
+    // A write to an ordinary bucket can be left with one copy, of which no other node knows. Only an exchange finds it,
+    // which is why the manual asks for a repair before a disk is replaced.
     private bool IsTraceable(KeyHistory key, Operation write, SimulatedNode holder) =>
         key.KeepsWhat(write.DurableAt - 1, write.Began)
         || (holder.Owns(key.Key) && simulator.Members.Any(owner => owner != holder && owner.Owns(key.Key)
-            && (Membership.IsUnfilled(owner.Disk) || holder.Disk.HintCount(owner.Name) > 0)));
+            && Membership.IsUnfilled(owner.Disk)));
 }
