@@ -39,6 +39,11 @@ internal sealed class HealthDrill(Simulator simulator, Verdict verdict)
         while (hasType && _partition == simulator.Ring.PartitionOf(TableType.CatalogKey(Bucket)));
         _owners = [.. simulator.Ring.PreferenceList(_partition, NVal).Select(simulator.NodeOf)];
         simulator.Trace.WriteLine(simulator.Now, Subject.Name.Name, $"is the subject of a drill: {fault}");
+
+        // A few keys would otherwise be fetched between two surveys.
+        var delay = simulator.ExtraDelay;
+        var slowly = (long)simulator.Environment.Settings.ReplicaTimeout.TotalMicroseconds;
+        simulator.ExtraDelay = message => message is AcceptsGet or AcceptsReply ? slowly : delay(message);
         return AwaitHealth() && Inject(fault) && ReplaceDisk() && AwaitHealth() && ReadKeys(_keys) ? null
             : $"The drill ({fault} of {Subject.Name}) cannot continue: {_response}";
     }
@@ -65,7 +70,7 @@ internal sealed class HealthDrill(Simulator simulator, Verdict verdict)
         if (!WriteKeys((int)Math.Min(8, _isConsistent ? 8 : simulator.Environment.Settings.MaxHintsPerOwner)))
             return false;
         if (fault != Fault.Outage) Array.ForEach(_owners[..^1], Restart);
-        simulator.Run(5 * Second);
+        simulator.Run(20 * Second);
         simulator.Start(Subject);
         if (fault != Fault.UnrecordedGap) return true;
         Subject.FullDisk = DiskFullness.FailsWrites;

@@ -1,0 +1,40 @@
+using Dynamo.Core;
+
+namespace Dynamo.Simulation.Tests;
+
+/// <summary>Each fault of the drill on a calm cluster with default settings, with and without its planted bug.</summary>
+public sealed class HealthDrillTests
+{
+    // The seed selects the fault.
+    [Theory]
+    [InlineData(6, "trust-new-owners")]
+    [InlineData(21, "count-damaged")]
+    [InlineData(18, "count-lagging")]
+    [InlineData(1, "count-lagging")]
+    [InlineData(9, "forget-gap")]
+    [InlineData(4, "conceal-full-disk")]
+    public void Reports_are_true_unless_a_bug_is_planted(ulong seed, string bug)
+    {
+        Assert.Empty(Drill(seed, mutant: null).Findings);
+        var verdict = Drill(seed, Simulations.FindBug(bug)!.Make(new Prng(seed)));
+        Assert.Equal(SafetyAuditor.Name, Assert.Single(verdict.Findings).Checker);
+    }
+
+    private static Verdict Drill(ulong seed, Mutant? mutant)
+    {
+        var environment = Simulations.Generate(seed, Simulations.FindProfile(Simulations.Tables)!, nodes: 3) with
+        {
+            Faults = [],
+            Settings = NodeSettings.Standard,
+        };
+        var simulator = new Simulator(environment, mutant, new Trace(null));
+        var (cluster, verdict) = (new ConsistentCluster(simulator), new Verdict());
+        Assert.Null(cluster.Start());
+        cluster.HealAll();
+
+        // A journal counts as incomplete just after its node has started.
+        simulator.Run(30 * SimulatedTime.Second);
+        Assert.Null(new HealthDrill(simulator, verdict).Run());
+        return verdict;
+    }
+}
