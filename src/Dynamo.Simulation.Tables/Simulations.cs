@@ -29,7 +29,7 @@ internal static class Simulations
     public static ImmutableArray<PlantedBug> Bugs { get; } =
     [
         .. PlantedBug.All, .. TableMutant.All, .. StaleReadMutants.All, .. SwapMutants.All, .. RegionHooks.Bugs,
-        .. OffsiteMutant.Bugs, .. VectorMutants.All, .. HealthMutants.OfVoters(Tables),
+        .. OffsiteMutant.Bugs, .. VectorMutants.All, .. HealthMutants.OfVoters(Tables), FailingJobDrill.Bug,
     ];
 
     public static IReadOnlyList<PaperExperiment> Experiments { get; } =

@@ -20,6 +20,30 @@ public sealed class HealthDrillTests
         Assert.Equal(SafetyAuditor.Name, Assert.Single(verdict.Findings).Checker);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_failing_job_is_reported_unless_a_bug_is_planted(bool hasBug)
+    {
+        var journal = new RunJournal();
+        Assert.Null(SimulatedRuntime.OnOwnThread(() =>
+        {
+            var environment = ScaleCluster.EnvironmentOf(seed: 1, nodes: 1) with { Partitions = 8 };
+            var cluster = new TableCluster(environment, hasBug ? FailingJobDrill.Bug.Make(new Prng(1)) : null);
+            cluster.Bucket = new SimulatedBucket(cluster);
+            cluster.Simulator.StartAll();
+            cluster.Start("the drill", async () =>
+            {
+                var administrator = new OffsiteOperator(cluster, journal);
+                await administrator.Create(OffsiteLedger.Left);
+                await new OffsiteLedger(cluster, journal).AddNew(OffsiteLedger.Left);
+                await Task.WhenAll(new FailingJobDrill(cluster, journal).Run(), administrator.Start());
+            });
+            return cluster.AwaitTasks() ?? cluster.Runtime.Escape;
+        }));
+        Assert.Equal(hasBug, !journal.Verdict.IsClean);
+    }
+
     private static Verdict Drill(ulong seed, Mutant? mutant)
     {
         var environment = Simulations.Generate(seed, Simulations.FindProfile(Simulations.Tables)!, nodes: 3) with

@@ -115,6 +115,9 @@ internal sealed class OffsiteRun
         _faults.HealAll();
         return Random.Chance(0.5) ? null
             : _faults.AwaitRing(lastPauseEnd) ?? _faults.AwaitGroups() ?? _cluster.AwaitTasks()
+                ?? (Simulator.Environment.Seed % 5 == 0
+                    ? Await("the drill", new FailingJobDrill(_cluster, _journal).Run)
+                    : null)
                 ?? Await("the last restore point", Random.Chance(0.4) ? LoseData : IdleAndProtect);
     }
 
