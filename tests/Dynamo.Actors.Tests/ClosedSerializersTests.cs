@@ -53,7 +53,7 @@ public sealed class ClosedSerializersTests : IAsyncLifetime
         [
             "0 NullSerializer", "1 RefusingSerializer", "4 ByteArraySerializer", "5 AkkaClusterMessages", "6 AkkaSelections",
             "9 AkkaPublications", "15 ClusterClientMessageSerializer", "16 AkkaMiscMessages", "17 PrimitiveSerializers",
-            "7301 DynamoSerializer", "7302 ClientSerializer", "7303 CommandSerializer",
+            "22 DeathWatchSerializer", "7301 DynamoSerializer", "7302 ClientSerializer", "7303 CommandSerializer",
         ],
         SerializersOf(_node));
 
@@ -124,6 +124,55 @@ public sealed class ClosedSerializersTests : IAsyncLifetime
             var (id, manifest, bytes) = Serialize(message);
             foreach (var system in new[] { _node, _client })
                 Assert.Throws<SerializationException>(() => system.Serialization.Deserialize(bytes, id, manifest));
+        }
+    }
+
+    [Fact]
+    public async Task Only_the_public_actor_can_be_watched_and_by_a_bounded_number_of_systems()
+    {
+        var root = _node.ActorOf(Props.Create(static () => new WatchedActor()), "dynamo");
+        Assert.Equal(0, await Watchers(root));
+        var kv = await _node.ActorSelection(DynamoRemote.Path).ResolveOne(DefaultLimit);
+
+        Receive(new Watch(Remote(root), Watcher(0)));
+        for (var i = 0; i < DeathWatchSerializer.MaxWatchers + 10; i++) Receive(new Watch(Remote(kv), Watcher(i)));
+        Assert.Equal((0, DeathWatchSerializer.MaxWatchers), (await Watchers(root), await Watchers(kv)));
+
+        for (var i = 10; i < DeathWatchSerializer.MaxWatchers + 10; i++) Receive(new Unwatch(Remote(kv), Watcher(i)));
+        Assert.Equal(0, await Watchers(kv));
+
+        static Task<int> Watchers(IActorRef actor) => actor.Ask<int>("count", DefaultLimit);
+
+        static IActorRefProvider ProviderOf(ActorSystem system) => ((ExtendedActorSystem)system).Provider;
+
+        IInternalActorRef Resolve(string path) => (IInternalActorRef)ProviderOf(_untrusted).ResolveActorRef(path);
+
+        IInternalActorRef Remote(IActorRef actor) =>
+            Resolve(actor.Path.ToSerializationFormatWithAddress(ProviderOf(_node).DefaultAddress));
+
+        IInternalActorRef Watcher(int number) =>
+            Resolve($"{ProviderOf(_untrusted).DefaultAddress.WithSystem($"app{number}")}/system/remote-watcher");
+
+        void Receive(object message)
+        {
+            var (id, manifest, bytes) = Serialize(message);
+            Assert.IsAssignableFrom<IPossiblyHarmful>(_node.Serialization.Deserialize(bytes, id, manifest));
+        }
+    }
+
+    /// <summary>Responds with the number of its watchers, which Akka keeps in private state.</summary>
+    private sealed class WatchedActor : UntypedActor
+    {
+        protected override void PreStart()
+        {
+            if (Self.Path.Name == "dynamo") Context.ActorOf(Props.Create(static () => new WatchedActor()), "kv");
+        }
+
+        protected override void OnReceive(object message)
+        {
+            var state = typeof(ActorCell).GetField("_state", BindingFlags.Instance | BindingFlags.NonPublic)!;
+            var watchers = state.FieldType.GetMethod("GetWatchedBy")!.Invoke(state.GetValue(Context), null);
+            Sender.Tell(((IEnumerable<IActorRef>)watchers!).Count());
         }
     }
 

@@ -26,6 +26,7 @@ public sealed class HostileSystemTests : IAsyncLifetime
     private static readonly string[] Actors =
     [
         "", "/link", "/replicas", "/lister", "/coordinator", "/handoff", "/anti-entropy", "/rehoming", "/reaper", "/cluster-join", "/ring", "/client",
+        "/kv",
     ];
 
     private readonly LoopbackCluster _cluster = LoopbackCluster.Of(1);
@@ -81,7 +82,8 @@ public sealed class HostileSystemTests : IAsyncLifetime
                 var target = ((ExtendedActorSystem)another).Provider.ResolveActorRef(victim.Path.ToString());
                 ((IInternalActorRef)target).SendSystemMessage(message);
                 await Eventually(
-                    $"{message} to {victim.Path} is rejected", () => logLines.Any(static line => line.Contains("serializer with id [22]", StringComparison.Ordinal)));
+                    $"{message} to {victim.Path} is rejected",
+                    () => logLines.Any(static line => line.Contains("accepts no system messages")));
             }
 
         await AssertNodeServes();

@@ -124,7 +124,7 @@ public sealed record AkkaSettings
           proto = "Dynamo.Client.RefusingSerializer, Dynamo.Remoting"
           daemon-create = "Dynamo.Client.RefusingSerializer, Dynamo.Remoting"
           reliable-delivery = "Dynamo.Client.RefusingSerializer, Dynamo.Remoting"
-          akka-system-msg = "Dynamo.Client.RefusingSerializer, Dynamo.Remoting"
+          akka-system-msg = "Dynamo.Actors.DeathWatchSerializer, Dynamo.Actors"
           akka-persistence-message = "Dynamo.Client.RefusingSerializer, Dynamo.Remoting"
           akka-persistence-snapshot = "Dynamo.Client.RefusingSerializer, Dynamo.Remoting"
           akka-misc = "Dynamo.Client.AkkaMiscMessages, Dynamo.Remoting"
