@@ -56,18 +56,25 @@ internal sealed class Call(TimeSpan limit)
         static outcome => outcome is Unavailable { Kind: QuorumKind.R } or TimedOut { Kind: QuorumKind.R }, cancellationToken);
 
     /// <summary>Writes with the bucket's W, falling back to one replica if allowed and the caller specified no W.</summary>
-    public Task<Outcome> Write(
+    /// <remarks>With <c>isPut</c>, the first attempt settles for one replica, to avoid a second version.</remarks>
+    public async Task<Outcome> Write(
         Key key, PutOptions options, QuorumFallback fallback, Func<PutOptions, Task<Outcome>> execute,
-        Func<Outcome, bool> shouldFallBack, CancellationToken cancellationToken, bool isIdempotent = true)
+        Func<Outcome, bool> shouldFallBack, CancellationToken cancellationToken, bool isIdempotent = true,
+        bool isPut = false)
     {
-        return Send(
-            time => execute(Within(time)),
-            options.W.IsDefault && fallback.IsAllowed
+        var mayFallBack = options.W.IsDefault && fallback.IsAllowed;
+        var outcome = await Send(
+            time => execute(Within(time) with { FallbackTime = mayFallBack && isPut ? After(time) : null }),
+            mayFallBack
                 ? (time, missed) => Reported(execute(Within(time) with { W = QuorumSize.One }), key, missed, fallback)
                 : null,
-            shouldFallBack, cancellationToken, isIdempotent);
+            shouldFallBack, cancellationToken, isIdempotent).ConfigureAwait(false);
+        if (outcome is Stored { HasFallenBack: true }) fallback.Report(key, outcome);
+        return outcome;
 
         PutOptions Within(TimeSpan time) => options with { Timeout = options.Timeout < time ? options.Timeout : time };
+
+        TimeSpan? After(TimeSpan time) => Remaining - time is { Ticks: > 0 } rest ? Within(rest).Timeout : null;
     }
 
     /// <summary>Waits before a retry. Returns false if no time is left for one.</summary>

@@ -5,7 +5,7 @@ namespace Dynamo.Client;
 /// <summary>The policy for a call that cannot reach its bucket's quorum, and could settle for one replica.</summary>
 /// <param name="IsAllowed">Whether one replica is then enough.</param>
 /// <param name="Report">
-/// Called when a call has succeeded in that way, with its key and the failure of the attempt with the quorum.
+/// Called when a call has succeeded in that way, with its key and the outcome of the attempt with the quorum.
 /// </param>
 internal sealed record QuorumFallback(bool IsAllowed, Action<Key, Outcome> Report)
 {

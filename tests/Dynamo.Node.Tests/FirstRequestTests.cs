@@ -111,9 +111,8 @@ public sealed class FirstRequestTests(ITestOutputHelper output)
 
     private static Task UseClient(HostedNode node, string key) => WithClient(node, async client =>
     {
-        // If the disks stall, the client repeats its put with W=1, which may store the value twice, as siblings.
         await client.WriteAsync(Bucket, key, Payload);
-        await WhenServed(UrlOf(node, key), Payload, allowSiblings: true);
+        await WhenStored(node, key);
     });
 
     private static Task UseConsistentBucket(HostedNode node, string key) => WithClient(node, async client =>
@@ -198,7 +197,7 @@ public sealed class FirstRequestTests(ITestOutputHelper output)
     // The bucket is eventually consistent, so the read that verifies an acknowledged write may be repeated.
     private static Task WhenStored(HostedNode node, string key) => WhenServed(UrlOf(node, key), Payload);
 
-    private static async Task WhenServed(string url, string text = "", bool allowSiblings = false)
+    private static async Task WhenServed(string url, string text = "")
     {
         var last = "none";
         try
@@ -213,14 +212,12 @@ public sealed class FirstRequestTests(ITestOutputHelper output)
         async Task<bool> IsServed()
         {
             using var request = new HttpRequestMessage(HttpMethod.Get, url);
-            if (allowSiblings) request.Headers.Add("Accept", "multipart/mixed, */*;q=0.5");
             try
             {
                 using var response = await TableNode.Http.SendAsync(request);
                 var body = await response.Content.ReadAsStringAsync();
                 last = $"{(int)response.StatusCode} {body}";
-                return body.Contains(text) && (response.StatusCode == HttpStatusCode.OK
-                    || (allowSiblings && response.StatusCode == HttpStatusCode.MultipleChoices));
+                return body.Contains(text) && response.StatusCode == HttpStatusCode.OK;
             }
             catch (HttpRequestException fault)
             {

@@ -229,7 +229,24 @@ internal sealed partial class RequestRouter
     private PutOptions WithTimeout(PutOptions options, bool hasDefaultTimeout, TimeSpan left) =>
         hasDefaultTimeout && ReferenceEquals(options, PutOptions.None)
             ? _defaultPutOptions
-            : options with { Timeout = NodeSideTimeout(left) };
+            : options with
+            {
+                Timeout = NodeSideTimeout(left),
+
+                // Without a margin, in which the caller would repeat the put.
+                FallbackTime = FallbackTimeOf(options) is { } time
+                    ? Shorter(time + left - Shorter(left, NodeSideTimeout(left)), TimeSpan.FromHours(1))
+                    : null,
+            };
+
+    private TimeSpan? FallbackTimeOf(PutOptions options) =>
+        _protocolLevel >= PutOptions.FallbackLevel ? options.FallbackTime : null;
+
+    // A put gets its fallback time only while its node responds. Otherwise the caller needs that time for another node.
+    private Instant DeadlineOf(RoutedRequest routed) =>
+        routed.Request is PutRequest put && FallbackTimeOf(put.Options) is { } time && routed.AwaitsAny(IsAlive)
+            ? routed.Deadline + time
+            : routed.Deadline;
 
     // Client-coordinated gets, which query the owners directly.
 

@@ -175,7 +175,7 @@ internal sealed partial class RequestRouter
             _timers.Dequeue();
             if (_coordinatedGets.TryGetValue(id, out var get) && get.NextCheck == due) CheckProgress(get, now, effects);
             if (!_requests.TryGetValue(id, out var routed) || routed.NextCheck != due) continue;
-            if (now >= routed.Deadline) End(routed, TimeoutOutcome(routed), effects);
+            if (now >= DeadlineOf(routed)) End(routed, TimeoutOutcome(routed), effects);
             else CheckProgress(routed, now, effects);
         }
 
@@ -213,7 +213,7 @@ internal sealed partial class RequestRouter
             IsFallbackAvailable ? (true, Instant.Never) : (false, now + (_settings.NodeTimeout / 4));
         if (!HasFallenBack) return;
         var movable = _requests.Values.Where(r => !IsPinnedToNode(r.Request) && MayUseFallback(r.Request)
-            && (!r.MayHaveExecuted || r.MayResend(_settings.Resend)));
+            && now < r.Deadline && (!r.MayHaveExecuted || r.MayResend(_settings.Resend)));
         foreach (var routed in movable.ToList())
         {
             _requests.Remove(routed.Id);
@@ -373,6 +373,7 @@ internal sealed partial class RequestRouter
     private bool TryNext(RoutedRequest routed, Instant now, List<RouterEffect> effects)
     {
         if (!routed.HasAttemptsLeft(_settings.MaxAttempts) || IsPinnedToNode(routed.Request)) return false;
+        if (now > routed.Deadline) return false;
         if (MustAwaitLevel(routed.Request))
         {
             RefreshSoon(now);
@@ -429,7 +430,7 @@ internal sealed partial class RequestRouter
 
     private void ScheduleCheck(RoutedRequest routed, Instant at)
     {
-        routed.NextCheck = Instant.Min(at, routed.Deadline);
+        routed.NextCheck = Instant.Min(at, DeadlineOf(routed));
         _timers.Enqueue(routed.Id, routed.NextCheck);
     }
 

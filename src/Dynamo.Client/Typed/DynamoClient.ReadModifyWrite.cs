@@ -174,8 +174,10 @@ public sealed partial class DynamoClient
     private async Task<WriteAnswer> Store(
         Key key, PendingWrite write, ReadOnlyMemory<byte> context, Call call, CancellationToken cancellationToken)
     {
-        // If a retried write had taken effect after all, the result is two identical siblings, which merge cleanly.
-        var outcome = await call.Write(key, write.Options, Fallback, Attempt, MissedQuorum, cancellationToken)
+        // A put is repeated if its node fails. It may then leave two identical siblings, which merge cleanly.
+        var isPut = write.Value is not null;
+        var outcome = await call
+            .Write(key, write.Options, Fallback, Attempt, MissedQuorum, cancellationToken, isPut: isPut)
             .ConfigureAwait(false);
         return new WriteAnswer(key, outcome);
 

@@ -49,6 +49,7 @@ public sealed class PutCoordinator
     private readonly TimeSpan _replicaTimeout;
     private readonly long? _increment;
     private Instant _replicaDeadline = Instant.Never;
+    private Instant _fallbackAt = Instant.Never;
     private bool _isIsolated;
 
     // The record that the other replicas are sent, and the message that all owners share.
@@ -77,6 +78,8 @@ public sealed class PutCoordinator
         _self = self;
         _localOwner = OwnerRepresentedBy(targets, self);
         _deadline = now + timeout;
+        if (request.Options.FallbackTime is { } fallback)
+            _fallbackAt = timeout > fallback ? now + (timeout - fallback) : now;
         _replicaTimeout = replicaTimeout;
         _increment = increment;
     }
@@ -103,7 +106,8 @@ public sealed class PutCoordinator
     public (Record Record, VersionVector Written) Result { get; private set; } = (Record.Empty, VersionVector.Empty);
 
     /// <summary>The time at which to call <see cref="OnTime"/>. An earlier call does nothing.</summary>
-    public Instant Deadline => IsFinished ? Instant.Never : Instant.Min(_replicaDeadline, _deadline);
+    public Instant Deadline => IsFinished ? Instant.Never
+        : Instant.Min(Instant.Min(_replicaDeadline, _deadline), Outcome is null ? _fallbackAt : Instant.Never);
 
     internal PutState State { get; private set; } = PutState.WritingLocally;
 
@@ -197,6 +201,7 @@ public sealed class PutCoordinator
     /// <summary>Replaces replicas that have timed out, and ends the request at its deadline.</summary>
     public void OnTime(Instant now, Effects effects)
     {
+        if (Outcome is null && now >= _fallbackAt) OnQuorumTimeout();
         switch (State)
         {
             case PutState.WritingLocally when now >= _deadline:
@@ -283,7 +288,9 @@ public sealed class PutCoordinator
     {
         if (State == PutState.AwaitingQuorum)
         {
-            if (_acks.Unmet(QuorumState.Pending) is null) Respond(new Stored(ReadOnlyMemory<byte>.Empty, []));
+            if (_fallbackAt != Instant.Never && _acks.Unmet(QuorumState.Impossible) is not null) LowerQuorum();
+            if (_acks.Unmet(QuorumState.Pending) is null)
+                Respond(new Stored(ReadOnlyMemory<byte>.Empty, []) { HasFallenBack = _acks.IsLowered });
             else if (_acks.Unmet(QuorumState.Impossible) is { } unmet) Respond(Failure(unmet));
         }
 
@@ -293,8 +300,24 @@ public sealed class PutCoordinator
     // AwaitingQuorum -> AwaitingOwners: the client can try another node while this one still leaves its hints.
     private void FailIfIsolated()
     {
-        if (State == PutState.AwaitingQuorum && _isIsolated && _acks.HasTimedOutSlot)
-            Respond(Failure(_acks.Unmet(QuorumState.Pending) ?? default));
+        if (State != PutState.AwaitingQuorum || !_isIsolated || !_acks.HasTimedOutSlot) return;
+        if (_request.Options.FallbackTime is not null) OnQuorumTimeout();
+        else Respond(Failure(_acks.Unmet(QuorumState.Pending) ?? default));
+    }
+
+    // The fallback time is only for the first acknowledgement. It does not prolong the wait for PW.
+    private void OnQuorumTimeout()
+    {
+        LowerQuorum();
+        Advance();
+        if (State == PutState.AwaitingQuorum && _acks.Unmet(QuorumState.Pending) is { Kind: QuorumKind.PW } unmet)
+            Respond(new TimedOut(unmet.Kind, unmet.Needed, unmet.Got, MayTakeEffect: true));
+    }
+
+    private void LowerQuorum()
+    {
+        _fallbackAt = Instant.Never;
+        _acks.LowerQuorum();
     }
 
     // AwaitingQuorum or AwaitingOwners -> Finished, leaving a local hint for every owner that is not covered.

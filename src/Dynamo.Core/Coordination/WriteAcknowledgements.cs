@@ -20,6 +20,19 @@ internal sealed class WriteAcknowledgements(WriteGroup[] groups)
 
     public bool HasTimedOutSlot => Slots.Exists(static s => s.State == SlotState.TimedOut);
 
+    /// <summary>Whether <see cref="LowerQuorum"/> has lowered a quorum.</summary>
+    public bool IsLowered { get; private set; }
+
+    /// <summary>Makes one replica enough for W and DW. PW still applies.</summary>
+    public void LowerQuorum()
+    {
+        foreach (ref var group in groups.AsSpan())
+        {
+            IsLowered |= group.Quorum.W > 1;
+            group = group with { Quorum = group.Quorum with { W = 1, DW = Math.Min(group.Quorum.DW, 1) } };
+        }
+    }
+
     public WriteSlot Add(NodeId node, NodeId owner)
     {
         var slot = new WriteSlot(node, owner);

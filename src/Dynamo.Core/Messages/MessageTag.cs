@@ -168,7 +168,7 @@ internal enum OutcomeTag : byte
     Matches = 13,
     ConditionFailed = 20,
 
-    // 21 is WireCodec.TraitsPrefix, and 42 is WireCodec.AgePrefix.
+    // 21 is WireCodec.TraitsPrefix, 22 is WireCodec.FallenBackTag, and 42 is WireCodec.AgePrefix.
     WatchPage = 30,
     CurrentProperties = 45,
     RangePage = 50,

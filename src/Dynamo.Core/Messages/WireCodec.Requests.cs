@@ -180,9 +180,11 @@ public static partial class WireCodec
         Size(to, options.PW);
         Size(to, options.DW);
         OptionalSpan(to, options.Timeout);
-        // Flags: 1 = return the body, 2 = TTL follows (from protocol level 1).
-        to.Byte((byte)((options.ReturnBody ? 1 : 0) | (options.Ttl is null ? 0 : 2)));
+        // Flags: 1 = return the body, 2 = TTL follows (from protocol level 1), 4 = fallback time follows (from 11).
+        var flags = (options.ReturnBody ? 1 : 0) | (options.Ttl is null ? 0 : 2);
+        to.Byte((byte)(flags | (options.FallbackTime is null ? 0 : 4)));
         if (options.Ttl is { } ttl) to.Signed(ttl.Ticks);
+        if (options.FallbackTime is { } fallback) to.Signed(fallback.Ticks);
     }
 
     private static PutOptions PutOptions(ref WireReader from)
@@ -196,11 +198,16 @@ public static partial class WireCodec
             Timeout = OptionalSpan(ref from),
         };
         var flags = from.Byte();
-        if (flags > 3) from.Fail("A put has unknown options.");
-        return options with { ReturnBody = (flags & 1) != 0, Ttl = (flags & 2) != 0 ? Span(ref from) : null };
+        if (flags > 7) from.Fail("A put has unknown options.");
+        TimeSpan? ttl = (flags & 2) != 0 ? Span(ref from) : null, fallback = (flags & 4) != 0 ? Span(ref from) : null;
+        if (fallback is { TotalHours: < 0 or > 1 }) from.Fail("A put's fallback time is out of range.");
+        return options with { ReturnBody = (flags & 1) != 0, Ttl = ttl, FallbackTime = fallback };
     }
 
     // Outcomes: inside ForwardReply, and to remote clients.
+
+    // Replaces OutcomeTag.Stored, and only for a client that has sent a fallback time.
+    private const byte FallenBackTag = 22;
 
     /// <summary>Appends an outcome, truncating its reason to 1,000 characters.</summary>
     public static void WriteOutcome(WireWriter to, Outcome outcome)
@@ -228,7 +235,7 @@ public static partial class WireCodec
                 if (o.DeletedAt is { } deletedAt) to.Signed(deletedAt);
                 break;
             case Stored o:
-                to.Byte((byte)OutcomeTag.Stored);
+                to.Byte(o.HasFallenBack ? FallenBackTag : (byte)OutcomeTag.Stored);
                 // Only a consistent write has a version, so an older reader never sees the mark.
                 Context(to, o.Context, isMarked: o.Version != 0);
                 RecordCodec.Write(to, o.Siblings);
@@ -306,6 +313,7 @@ public static partial class WireCodec
             OutcomeTag.Found => ReadFound(ref from),
             OutcomeTag.NotFound => ReadNotFound(ref from),
             OutcomeTag.Stored => ReadStored(ref from),
+            (OutcomeTag)FallenBackTag => ReadStored(ref from) with { HasFallenBack = true },
             OutcomeTag.ConditionFailed => new ConditionFailed(from.Bool()),
             OutcomeTag.WatchPage => ReadWatchPage(ref from),
             OutcomeTag.CurrentProperties => new CurrentProperties(BucketProperties(ref from, out _)),

@@ -104,6 +104,9 @@ public sealed record Stored(ReadOnlyMemory<byte> Context, ImmutableArray<Sibling
     /// <summary>The version that a write to a consistent bucket created; 0 for an ordinary bucket.</summary>
     internal long Version { get; init; }
 
+    /// <summary>Whether the write settled for one replica, as <see cref="PutOptions.FallbackTime"/> allows.</summary>
+    internal bool HasFallenBack { get; init; }
+
     public override bool IsSuccess => true;
 
     public override string Sentence => "Stored.";

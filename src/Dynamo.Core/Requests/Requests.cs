@@ -161,6 +161,9 @@ public sealed record GetOptions
 /// <summary>The options of a write. Quorum options that are not set use the bucket's properties.</summary>
 public sealed record PutOptions
 {
+    /// <summary>The protocol level of <see cref="FallbackTime"/>.</summary>
+    internal const int FallbackLevel = 11;
+
     public static readonly PutOptions None = new();
 
     /// <inheritdoc cref="BucketProperties.W"/>
@@ -181,6 +184,10 @@ public sealed record PutOptions
     /// <summary>The value's time to live, or null for the bucket's <see cref="BucketProperties.Ttl"/>.</summary>
     /// <remarks><see cref="Expiry.MinTtl"/> to <see cref="Expiry.MaxTtl"/>. Only for puts of a value.</remarks>
     public TimeSpan? Ttl { get; init; }
+
+    /// <summary>The time after <see cref="Timeout"/> in which one replica is enough; null for none.</summary>
+    /// <remarks>Only for puts of a value. A second put with a lower W would store a slow first one twice.</remarks>
+    internal TimeSpan? FallbackTime { get; init; }
 
     /// <summary>Returns these options with W raised, if necessary, so that enough distinct nodes acknowledge.</summary>
     /// <param name="nodes">The minimum number of nodes. <see cref="QuorumSize.Default"/> leaves W unchanged.</param>

@@ -325,13 +325,17 @@ internal abstract class InFlightWrite(
         // An increment or CRDT update did not read the key, so it has no context to return.
         if ((delta is not null && !returnsBody) || _update is not null) return new Stored(ReadOnlyMemory<byte>.Empty, []);
         var context = new CausalContext(returnsBody ? record.Clock : written, Timestamp: record.LatestTimestamp);
-        return new Stored(Node.Contexts.Encode(Write.Key, context), returnsBody ? record.Visible(_lastWriteWins, now) : []);
+        return new Stored(
+            Node.Contexts.Encode(Write.Key, context), returnsBody ? record.Visible(_lastWriteWins, now) : [])
+        {
+            HasFallenBack = put.Outcome is Stored { HasFallenBack: true },
+        };
     }
 }
 
 /// <summary>A put, or a delete with a context.</summary>
 internal sealed class InFlightPut(CoordinatingNode node, RequestOrigin origin, string operation, PutRequest put)
-    : InFlightWrite(node, origin, operation, put.Options.Timeout)
+    : InFlightWrite(node, origin, operation, put.Options.Timeout + (put.Options.FallbackTime ?? TimeSpan.Zero))
 {
     public override Key Key => put.Key;
 
