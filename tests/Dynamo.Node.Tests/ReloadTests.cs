@@ -49,12 +49,18 @@ public sealed class ReloadTests(ITestOutputHelper output) : IAsyncLifetime
 
         Save($"{Shop("read")}\ndynamo.requests.timeout = 11s");
         await Run(0, "node2: restart required for dynamo.requests.timeout", "reload", "node2");
+        await Run(1, "dynamo.dynamodb.access-keys", "status");
         await Run(0, "node2: no reloadable setting has changed", "reload");
         await Expect("PutItem", Put, "AccessDenied");
 
         Save(Shop("reed"));
         await Run(1, $"Nothing was changed. {_file}, line 3,", "reload");
+        await Run(1, "node1 has rejected its configuration file", "status");
         await Expect("GetItem", Get, "ok");
+
+        // Each node has another port.
+        Save(Shop("read") + "\ndynamo.background.max-transfer-rate = ${dynamo.http.port}KiB");
+        await Run(1, "dynamo.background.max-transfer-rate differs", "reload");
 
         Save("");
         foreach (var node in _nodes.Alive) await HangUp(node);
