@@ -57,7 +57,14 @@ jobs:
         with:
           path: artifacts/releases
           key: releases-${{ hashFiles('tests/Dynamo.Packages.Tests/Release.cs') }}
+      # The tests install their S3 server with micromamba.
+      - if: matrix.os == 'ubuntu-latest'
+        uses: mamba-org/setup-micromamba@v2
+      - if: matrix.os == 'ubuntu-latest'
+        run: sudo apt-get update && sudo apt-get install -y python3-boto3
       - run: ${{ matrix.command }}
+        env:
+          DYNAMO_FAIL_ON_SKIP: ${{ matrix.os == 'ubuntu-latest' && '1' || '0' }}
       - if: ${{ !cancelled() && matrix.name != 'analyzers' }}
         uses: actions/upload-artifact@v4
         with:

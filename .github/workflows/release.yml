@@ -31,8 +31,12 @@ jobs:
     needs: version
     uses: ./.github/workflows/ci.yml
 
+  platforms:
+    needs: version
+    uses: ./.github/workflows/platforms.yml
+
   archive:
-    needs: [version, test]
+    needs: [version, test, platforms]
     env:
       RELEASE: ${{ needs.version.outputs.version }}
     strategy:
@@ -62,7 +66,7 @@ jobs:
           if-no-files-found: error
 
   packages:
-    needs: [version, test]
+    needs: [version, test, platforms]
     env:
       RELEASE: ${{ needs.version.outputs.version }}
     runs-on: ubuntu-latest
@@ -87,7 +91,7 @@ jobs:
           if-no-files-found: error
 
   image:
-    needs: [version, test]
+    needs: [version, test, platforms]
     env:
       RELEASE: ${{ needs.version.outputs.version }}
     runs-on: ubuntu-latest

@@ -9,7 +9,7 @@ public class StyleTests
     // Only these may reference Akka.NET: everything else must restore, build and run without it.
     private static readonly string[] MayUseAkka =
     [
-        "ActorClient",
+        "ActorClient", "Dynamo.MultiNode.StandIn",
         "Dynamo.Actors", "Dynamo.Client", "Dynamo.Node", "Dynamo.MultiNode.TestKit", "ShoppingCart", "Dynamo.Actors.Tests",
         "Dynamo.Client.Tests", "Dynamo.Node.Tests", "Dynamo.MultiNode.Tests", "Dynamo.Actors.Benchmarks", "Dynamo.Actors.Fuzz",
         "Dynamo.Hosting", "Dynamo.Hosting.Akka", "Dynamo.Hosting.Node", "Dynamo.Hosting.Akka.Node", "Dynamo.AspNetCore",

@@ -6,6 +6,9 @@ namespace Dynamo.Docs.Tests;
 /// <summary>Creates, builds and runs the project in docs/guide/multi-node-specs.md as a reader would.</summary>
 public sealed partial class SpecTests
 {
+    private static readonly string KitDependencies = Path.Combine(
+        Sample.Repository, "src/Dynamo.MultiNode.TestKit/bin/Release/net10.0/Dynamo.MultiNode.TestKit.deps.json");
+
     [KitFact]
     public async Task The_spec_on_the_page_passes()
     {
@@ -19,15 +22,22 @@ public sealed partial class SpecTests
                 await File.WriteAllTextAsync(
                     Path.Combine(folder.FullName, file.Groups[1].Value),
                     file.Groups[2].Value.Replace("../Dynamo.Akka/", Sample.Repository + "/", StringComparison.Ordinal));
-            using var test = Process.Start(new ProcessStartInfo("dotnet", "test -c Release -m:1 --nologo")
+
+            // Other tests are using the referenced assemblies, so they must not be built again.
+            var isStandIn = (await File.ReadAllTextAsync(KitDependencies)).Contains("StandIn", StringComparison.Ordinal);
+            var arguments = "test -c Release -m:1 --nologo -p:BuildProjectReferences=false -p:RestoreRecursive=false"
+                + (isStandIn ? " -p:MultiNodeStandIn=true" : "");
+            using var test = Process.Start(new ProcessStartInfo("dotnet", arguments)
             {
                 WorkingDirectory = folder.FullName,
+                Environment = { ["DOTNET_CLI_UI_LANGUAGE"] = "en" },
                 RedirectStandardOutput = true,
                 RedirectStandardError = true,
             })!;
             var output = await Task.WhenAll(test.StandardOutput.ReadToEndAsync(), test.StandardError.ReadToEndAsync());
             await test.WaitForExitAsync();
             Assert.True(test.ExitCode == 0, string.Concat(output));
+            Assert.Matches(@"Passed: +[1-9]", output[0]);
         }
         finally
         {
@@ -39,14 +49,12 @@ public sealed partial class SpecTests
     [GeneratedRegex(@"^`([\w.]+)`[^\n]*\n(?:[^\n`]+[^\n]*\n)*\n```\w+\n(.*?)^```", RegexOptions.Singleline | RegexOptions.Multiline)]
     private static partial Regex NamedFile();
 
-    /// <summary>A test that is skipped unless Akka.NET's multi-node test kit has been restored.</summary>
+    /// <summary>A test that is skipped unless the multi-node test kit has been built.</summary>
     private sealed class KitFactAttribute : FactAttribute
     {
         public KitFactAttribute()
         {
-            var packages = Environment.GetEnvironmentVariable("NUGET_PACKAGES")
-                ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages");
-            if (!Directory.Exists(Path.Combine(packages, "akka.remote.testkit"))) Skip = "Needs Akka.NET's multi-node test kit, which the package feed lacks.";
+            if (!File.Exists(KitDependencies)) Skip = "Needs the multi-node test kit, which ./build.sh test builds.";
         }
     }
 }

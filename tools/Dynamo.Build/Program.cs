@@ -8,8 +8,7 @@ const string Usage = """
           --long runs only what --all adds.
           --quick leaves out slow tests too, such as those that start node processes or a browser.
           EXPRESSION is dotnet test's own, such as FullyQualifiedName~Ring. By default it also selects long tests.
-          Tests are reported as skipped if their Akka.NET packages are unavailable, as are the console's tests if
-          Chromium is not found (set CHROMIUM if it is not on the PATH).
+          The console's tests are skipped if Chromium is not found (set CHROMIUM if it is not on the PATH).
           The last line is "N passed, N failed, N skipped"; the exit code is 0 when nothing failed.
       ./build.sh explore [--minutes 10] [--profile consistent,transactions,...]
           Builds, simulates random seeds of every profile, and prints the command that reproduces each failure.

@@ -36,23 +36,6 @@ internal sealed partial record Project(string Path, IReadOnlyList<string> Packag
     public static IEnumerable<string> InSolution(string text) =>
         ProjectInSolution().Matches(text).Select(static match => match.Groups[1].Value.Replace('\\', '/'));
 
-    /// <summary>Counts the test methods in the source, to report when the project cannot be built.</summary>
-    public int CountTestMethods()
-    {
-        var folder = System.IO.Path.GetDirectoryName(Path)!;
-        return Directory.GetFiles(folder, "*.cs", SearchOption.AllDirectories)
-            .Where(file => !IsBuildOutput(System.IO.Path.GetRelativePath(folder, file)))
-            .SelectMany(File.ReadLines)
-            .Count(line => TestAttribute().IsMatch(line));
-    }
-
-    private static bool IsBuildOutput(string relative) =>
-        relative.Split(System.IO.Path.DirectorySeparatorChar)[0] is "bin" or "obj";
-
     [GeneratedRegex(@"""([^""]+\.csproj)""")]
     private static partial Regex ProjectInSolution();
-
-    // Only code may precede the attribute, so that one in a comment or string is not counted.
-    [GeneratedRegex(@"^[^""/]*\[(?:[\w.]+(?:\([^\]]*\))?\s*,\s*)*(?:Fact|Theory|MultiNodeFact)\b")]
-    private static partial Regex TestAttribute();
 }

@@ -21,8 +21,8 @@ internal static partial class ProjectBuild
     }
 
     /// <summary>Restores and builds one project.</summary>
-    public static DotNetRun One(Project project, CompilerServer compiler, bool analyzers) =>
-        DotNet.Run(Limit, ["build", project.Path, .. Options, .. compiler.Options, .. Checks(analyzers)]);
+    public static DotNetRun One(Project project, CompilerServer compiler, bool analyzers, params string[] options) =>
+        DotNet.Run(Limit, ["build", project.Path, .. Options, .. compiler.Options, .. Checks(analyzers), .. options]);
 
     /// <summary>Restores and builds programs in one run of the SDK, and reports the progress.</summary>
     /// <remarks>

@@ -28,15 +28,6 @@ internal sealed class Tally
         }
     }
 
-    /// <summary>Counts all of a project's tests as skipped, because its packages are unavailable.</summary>
-    public void Skip(Project project, string why)
-    {
-        using var _ = _lock.EnterScope();
-        var count = project.CountTestMethods();
-        Skipped += count;
-        Console.WriteLine($"{project.Name,-28} {count,6} skipped: {why}.");
-    }
-
     /// <summary>Projects were not built: one failure for each that has tests, and at least one.</summary>
     public void FailBuild(IReadOnlyList<Project> projects, DotNetRun build)
     {

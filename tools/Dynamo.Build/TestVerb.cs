@@ -38,6 +38,8 @@ internal static class TestVerb
         var built = clock.Elapsed;
         RunProjects(tests, options, longTests, total);
         if (options.Filter is { } filter && total is { Passed: 0, Failed: 0 }) total.Fail($"No test matches {filter}.");
+        if (total.Skipped > 0 && Environment.GetEnvironmentVariable("DYNAMO_FAIL_ON_SKIP") == "1")
+            total.Fail("CI allows no skipped tests. Install the prerequisites that are listed above.");
         Console.WriteLine(
             $"The build took {built.TotalSeconds:0} s and the tests {(clock.Elapsed - built).TotalSeconds:0} s."
             + (options.Scope == TestScope.Default ? " Add --all for the long tests and the analyzers." : ""));
@@ -94,9 +96,12 @@ internal static class TestVerb
         var specs = Project.Load(Repository.At(Specs));
         if (!isIncluded(specs)) return tests;
         var kit = ProjectBuild.One(specs, compiler, analyzers);
+        var missing = ProjectBuild.MissingPackages(kit);
+        Console.WriteLine(missing.Count == 0
+            ? "The multi-node specs run on Akka.NET's test kit."
+            : $"The multi-node specs run on a stand-in, because no package feed holds {string.Join(", ", missing)}.");
+        if (missing.Count > 0) kit = ProjectBuild.One(specs, compiler, analyzers, "-p:MultiNodeStandIn=true");
         if (kit.Succeeded) tests.Add(specs);
-        else if (ProjectBuild.MissingPackages(kit) is { Count: > 0 } missing)
-            total.Skip(specs, $"no package feed holds {string.Join(", ", missing)}");
         else total.FailBuild([specs], kit);
         return tests;
     }

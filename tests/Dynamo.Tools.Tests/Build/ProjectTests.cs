@@ -1,36 +1,8 @@
 namespace Dynamo.Build.Tests;
 
 /// <summary>Reading project files and classifying restore failures.</summary>
-public sealed class ProjectTests : IDisposable
+public sealed class ProjectTests
 {
-    private readonly string _root = Directory.CreateTempSubdirectory("dynamo-build-").FullName;
-
-    public void Dispose() => Directory.Delete(_root, recursive: true);
-
-    [Fact]
-    public void Test_methods_are_counted_in_the_source()
-    {
-        var project = Write("tests/A.Tests/A.Tests.csproj", "");
-        File.WriteAllText(Path.Combine(Path.GetDirectoryName(project)!, "ATests.cs"), """
-            [Fact]
-            public void One() { }
-                [Theory(DisplayName = "x"), Trait("a", "b")]
-                [InlineData(1)]
-            public void Two(int x) { }
-              [MultiNodeFact] public void Three() { }
-            [Trait("a", "b"), Fact]
-            public void Four() { }
-            public class Inner { [Fact] public void Five() { } }
-            // [Fact] not this one
-            [FactoryMade]
-            var text = "[Fact]";
-            """);
-        Directory.CreateDirectory(Path.Combine(Path.GetDirectoryName(project)!, "obj"));
-        File.WriteAllText(Path.Combine(Path.GetDirectoryName(project)!, "obj", "Copy.cs"), "[Fact]");
-
-        Assert.Equal(5, Project.Load(project).CountTestMethods());
-    }
-
     [Fact]
     public void Missing_multi_node_test_kit_packages_are_reported()
     {
@@ -73,12 +45,4 @@ public sealed class ProjectTests : IDisposable
     private static string NotFound(string package) =>
         $"/r/A.csproj : error NU1101: Unable to find package {package}. "
         + "No packages exist with this id in source(s): feed [/r/x.sln]";
-
-    private string Write(string path, string items)
-    {
-        var full = Path.Combine([_root, .. path.Split('/')]);
-        Directory.CreateDirectory(Path.GetDirectoryName(full)!);
-        File.WriteAllText(full, $"""<Project Sdk="Microsoft.NET.Sdk"><ItemGroup>{items}</ItemGroup></Project>""");
-        return full;
-    }
 }
