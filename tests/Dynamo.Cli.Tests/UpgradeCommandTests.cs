@@ -15,10 +15,11 @@ public sealed class UpgradeCommandTests
     [InlineData(Pending, 0, true, "Waiting for finalization: Healing")]
     [InlineData(Old, 0, true, "node2: 0.8.0, supports protocol level 10")]
     [InlineData(Final, 0, false, "No upgrade is pending")]
-    [InlineData(Empty, 1, false, "one of the others may have")]
-    [InlineData(null, 1, false, "one of the others may have")]
+    [InlineData(Empty, 1, false, "is unknown")]
+    [InlineData(null, 1, false, "is unknown")]
+    [InlineData(Final, 1, false, "is unknown", "It has diverged.")]
     public async Task A_rollback_is_offered_only_if_every_member_reports_the_old_level(
-        string? report, int exitCode, bool canRollBack, string text)
+        string? report, int exitCode, bool canRollBack, string text, string absence = "")
     {
         await using var first = await FakeNode.Start();
         await using var second = await FakeNode.Start();
@@ -26,8 +27,9 @@ public sealed class UpgradeCommandTests
         if (report is not null) second.On(report == Old ? "GET /admin/node" : "GET /admin/upgrade", 200, report);
         foreach (var (node, name) in new[] { (first, "node1"), (second, "node2") })
         {
+            var membership = node == second ? $$"""{"absence":"{{absence}}"}""" : "null";
             node.On("GET /admin/cluster", 200, $$"""
-                {"name":"demo","id":"abc","self":"{{name}}","members":[
+                {"name":"demo","id":"abc","self":"{{name}}","membership":{{membership}},"members":[
                 {"name":"node1","weight":1,"zone":"","share":4,"reachable":true,"url":"{{first.Url}}"},
                 {"name":"node2","weight":1,"zone":"","share":4,"reachable":true,"url":"{{second.Url}}"}]}
                 """);

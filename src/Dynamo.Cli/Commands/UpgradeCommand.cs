@@ -78,7 +78,12 @@ internal static class UpgradeCommand
     {
         try
         {
-            using var client = (await connector.Connect(member.Name, member.Url, NodeTimeout, cancel)).Client;
+            var connection = await connector.Connect(member.Name, member.Url, NodeTimeout, cancel);
+            using var client = connection.Client;
+
+            // The level of a diverged or outdated node is not its cluster's.
+            if (connection.Cluster["membership"]?["absence"]?.ToString() is { Length: > 0 } absence)
+                return new Member(member.Name, Error: absence);
 
             // Releases up to 0.8.0 report their levels only among their other figures.
             var json = await ReadStatus(client, cancel) ?? await client.Json("/admin/node", cancel);
@@ -110,12 +115,13 @@ internal static class UpgradeCommand
 
         output.WriteLine(report.State switch
         {
-            "finalized" => "No upgrade is pending, and nodes cannot return to an earlier release.",
+            "none" => "No upgrade is pending, and nodes cannot return to an earlier release.",
             "pending" => $"The upgrade is not finalized. {Upgrades.Advice}",
-            _ => "No member that responded has finalized the upgrade. "
-                + "If a finalization was attempted, one of the others may have.",
+            _ => "The state of the upgrade is unknown until every member reports its level.",
         });
         if (report.RollbackTo is { } release) output.WriteLine($"Nodes can return to {release}.");
+        if (report is { State: "pending", ProtocolLevelInUse: < FormatLevel.LastAutomatic })
+            output.WriteLine("They can return to an earlier release only until the last member is upgraded.");
         foreach (var feature in report.WaitingFeatures) output.WriteLine($"Waiting for finalization: {feature}");
     }
 
@@ -133,7 +139,7 @@ internal static class UpgradeCommand
             var inUse = furthest.ProtocolLevelInUse;
             var isNewest = inUse >= members.Max(static member => member.ProtocolLevel);
             var isComplete = members.All(static member => member.Error is null);
-            var state = isNewest && (isComplete || inUse >= FormatLevel.Newest) ? "finalized"
+            var state = isNewest && (isComplete || inUse >= FormatLevel.Newest) ? "none"
                 : isComplete ? "pending"
                 : "unknown";
             return new(state, inUse, isComplete ? furthest.RollbackTo : null, furthest.WaitingFeatures ?? [], members);

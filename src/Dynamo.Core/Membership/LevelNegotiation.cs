@@ -61,16 +61,20 @@ internal sealed class LevelNegotiation
     public ImmutableArray<NodeId> BlockingNodes { get; private set; } = [];
 
     // Nodes that are restored from backups all start empty, and must not be taken for a new cluster.
-    private int OfferedLevel => _durable == 0 && _restored > 0
-        ? Math.Min(_supported, Math.Max(_restored, FormatLevel.LastAutomatic))
-        : _supported;
+    private int OfferedLevel => _durable == 0 && _restored > 0 ? Math.Min(_supported, _restored) : _supported;
 
     // Whether a higher level may become active without an operator.
     private bool IsNegotiating =>
         _durable < _supported && (_finalizesAutomatically || _durable < FormatLevel.LastAutomatic);
 
-    /// <summary>Records the level of the backup from which this node is being restored.</summary>
-    public void OnRestore(ReadOnlyMemory<byte>? stored) => _restored = Decode(stored);
+    /// <summary>Returns the level that a store or a backup records, or 0.</summary>
+    public static int StoredIn(INodeStore store) => Decode(store.Cell(Membership.LevelCell));
+
+    /// <summary>Records that this node's data comes from a backup or a salvage, which may lack the level.</summary>
+    public void OnRestore(INodeStore source) => _restored = Math.Max(StoredIn(source), FormatLevel.LastAutomatic);
+
+    /// <summary>Returns whether a node has recently announced its levels under the given history.</summary>
+    public bool SharesHistory(NodeId node, MembershipHistory history) => RecentLevelOf(node, history) > 0;
 
     /// <summary>Returns the message that announces this node's levels.</summary>
     /// <remarks>A node that does not speak for the receiver's cluster withholds a finalized level.</remarks>

@@ -6,7 +6,8 @@ public sealed partial class Membership
     // Releases up to 0.8.0 adopt any level from any node, so the sender has to hold back too.
     internal void AnnounceLevel(NodeId to, bool wantsReply, Effects effects)
     {
-        var speaksForCluster = State.TakesPart && State.Settled.HasMember(_self) && TakesPart(to);
+        var speaksForCluster = State.TakesPart && State.Settled.HasMember(_self) && TakesPart(to)
+            && (State.Settled.HasMember(to) || _level.SharesHistory(to, History));
         effects.Send(to, _level.Announcement(History, wantsReply, speaksForCluster));
     }
 
@@ -23,8 +24,8 @@ public sealed partial class Membership
         }
 
         if (!AcceptsFrom(from) || _settings.FormatLevel == 0) return false;
-        if (announcement.WantsReply) AnnounceLevel(from, wantsReply: false, effects);
         var isNews = _level.OnAnnouncement(from, announcement, History, State, effects);
+        if (announcement.WantsReply) AnnounceLevel(from, wantsReply: false, effects);
         var changed = EvaluateLevel(effects);
         if (isNews || State.SpokenLevel < _level.WireLevel) changed |= Advance(effects);
         return changed;
@@ -49,8 +50,8 @@ public sealed partial class Membership
 
         // Members do not respond to a former member, which announces no level anyway.
         var fold = state.History.Fold();
-        return fold.Current.HasMember(_self)
-            || state.Standings.Any(status => status.Node == from && fold.Find(status.Settled)?.HasMember(_self) == true);
+        return fold.Current.HasMember(_self) || state.Standings.Any(
+            status => status.Node == from && fold.Find(status.Settled)?.HasMember(_self) == true);
     }
 
     private bool CompareLevels(NodeId from, MembershipState state, Effects effects)

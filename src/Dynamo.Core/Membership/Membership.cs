@@ -66,6 +66,7 @@ public sealed partial class Membership
         // After a disk loss, the node may have stored the rings and crashed before it learned the level.
         var beganEmpty = _fill.IsUnfilled && (_epoch.IsNew || store.Cell(UnfilledMetadataName) is not null);
         _level = new LevelNegotiation(settings, storedLevel, isKnown && !beganEmpty, writes);
+        if (store.Cell(VoterIdentity.RestoredAtName) is not null) _level.OnRestore(store);
         State = ComputeState();
     }
 
@@ -211,7 +212,7 @@ public sealed partial class Membership
     internal void AwaitRestore(INodeStore backup)
     {
         _voter.AwaitImport();
-        _level.OnRestore(backup.Cell(LevelCell));
+        _level.OnRestore(backup);
         if (!_founder.IsSoleFounder) return;
         var backedUp = MembershipStore.Load(_self, History.Founding, backup.Cell(Cell)).History;
         _founder.Await(backedUp.Fold().Current.Nodes, History, _store);
@@ -260,7 +261,8 @@ public sealed partial class Membership
                 // The sender may lack anything, even its whole state. A former member learns of its removal here.
                 effects.Send(from, ResponseToDigest(from));
                 return false;
-            case MembershipState when State.Newcomers.Contains(from) && _level.LacksActiveLevel(from):
+            case MembershipState state when State.Newcomers.Contains(from) && _level.LacksActiveLevel(from)
+                && HistoryFork.Judge(_self, History, State, state) != HistoryFork.Verdict.SelfDiverged:
                 // The joining node might be unable to read the data that it would be sent.
                 AnnounceLevel(from, wantsReply: true, effects);
                 return false;

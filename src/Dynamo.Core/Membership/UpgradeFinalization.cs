@@ -58,7 +58,7 @@ internal sealed class UpgradeFinalization(
     }
 
     private static NotReady Failure(string cause, ErrorCode code = ErrorCode.Unavailable) =>
-        new($"The upgrade was not finalized. {cause}") { Code = code };
+        new($"{cause} This request has changed nothing.") { Code = code };
 
     private NotReady? Reject(RingState rings)
     {

@@ -30,7 +30,7 @@ public sealed class Restoration
     private readonly BackupMark? _mark;
     private readonly RestorePages _pages;
     private readonly ConsistentImport? _import;
-    private readonly int _partitionCount;
+    private readonly int _partitionCount, _level;
     private readonly SortedDictionary<int, bool> _isRestorable = [];
     private readonly SortedDictionary<ulong, ReplicaPut> _pendingPuts = [];
     private readonly SortedDictionary<ulong, NodeId> _pendingChecks = [];
@@ -38,6 +38,7 @@ public sealed class Restoration
     private PartitionId _checkedPartition;
     private ulong _latestRemoval;
     private long _restoredCount;
+    private bool _awaitsLevel;
     private ClusterView? _view;
     private Instant _allReachableSince = Instant.Never;
 
@@ -55,6 +56,7 @@ public sealed class Restoration
         _backup = backup;
         _nextId = nextId;
         _mark = BackupMark.In(backup);
+        _level = LevelNegotiation.StoredIn(backup);
         _pages = new RestorePages(backup);
         _partitionCount = _pages.PartitionsLeft;
     }
@@ -122,7 +124,7 @@ public sealed class Restoration
     private void Advance(Instant now, Effects effects)
     {
         Deadline = now + RetryInterval;
-        if (_view is null || !KnowsRing(now)) return;
+        if (_view is null || !KnowsRing(now) || AwaitsLevel(effects)) return;
         try
         {
             if (!ImportConsistentRows(effects)) return;
@@ -146,6 +148,19 @@ public sealed class Restoration
         {
             effects.Observe(new Observation.StoreFailed($"The backup cannot be read: {fault.Message}"));
         }
+    }
+
+    // The previous release may not be able to read the rows of a backup that was taken after a finalization.
+    private bool AwaitsLevel(Effects effects)
+    {
+        var awaits = _level > Math.Max(_view!.FormatLevel, FormatLevel.LastAutomatic);
+        if (awaits == _awaitsLevel) return awaits;
+        _awaitsLevel = awaits;
+        var finding = new HealthFinding(
+            HealthSeverity.Warning, "upgrade_pending", _self.Name,
+            $"The restore of {_self} is waiting, because its backup needs protocol level {_level}.", Upgrades.Advice);
+        effects.Observe(new Observation.HealthReported("restore", awaits ? [finding] : []));
+        return awaits;
     }
 
     private bool KnowsRing(Instant now)

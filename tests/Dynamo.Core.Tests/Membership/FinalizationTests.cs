@@ -173,6 +173,48 @@ public class FinalizationTests
         AssertStaysAt(Old, cluster);
     }
 
+    [Fact]
+    public void An_empty_initial_member_that_joins_an_old_member_again_diverges_without_announcing_its_level()
+    {
+        var cluster = Upgraded(1);
+        JoinAll(cluster, Second);
+        cluster.Kill(Second);
+        Wipe(cluster, First);
+        cluster.Run(Minute);
+        Assert.Equal("", cluster.Change(First, false, new Join(new RingMember(Second), Origin with { At = cluster.Now })));
+        cluster.Wire = static (_, _, message) =>
+        {
+            Assert.InRange(LevelsIn(message)?.Active ?? 0, 0, Old);
+            return true;
+        };
+        Restart(cluster, Second, Old);
+        Assert.True(cluster.RunUntil(() => Rings(cluster, First).HasDiverged, Minute));
+    }
+
+    [Fact]
+    public void A_salvaged_store_that_has_lost_its_level_is_not_a_new_cluster()
+    {
+        var cluster = Upgraded(1);
+        cluster.Kill(First, wipe: true);
+        cluster.PutBack(First, [new StoreChange.PutCell(VoterIdentity.RestoredAtName, new byte[8])]);
+        cluster.Start(First);
+        AssertStaysAt(Old, cluster);
+    }
+
+    [Fact]
+    public void The_restore_of_a_finalized_backup_waits_for_finalization()
+    {
+        var cluster = Upgraded(3);
+        using var backup = cluster.TakeBackup(First);
+        backup.Enqueue([Core.Membership.Begun(New)], static _ => { });
+        cluster.Kill(First, wipe: true);
+        cluster.Start(First, backup);
+        AssertStaysAt(Old, cluster);
+        Assert.False(cluster.Machine(First).Restore!.IsOver);
+        Assert.IsType<Finalized>(cluster.Execute(Second, Request));
+        Assert.True(cluster.RunUntil(() => cluster.Machine(First).Restore!.IsOver, Minute));
+    }
+
     private static VirtualCluster Upgraded(int nodes, int from = Old, bool isAutomatic = false)
     {
         var settings = NodeSettings.Standard with { FormatLevel = from, FinalizesUpgrades = isAutomatic };
