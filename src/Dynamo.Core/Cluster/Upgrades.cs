@@ -12,6 +12,8 @@ internal static class Upgrades
     private static readonly (int Level, string Name)[] Features =
     [
         (11, "Sequence numbers that are unique across the shards of new streams"),
+        (11, "A scrub schedule that survives restarts"),
+        (11, "Keeping unmerged rows and unaffected history after accept-loss, and naming a stalled merge"),
     ];
 
     /// <summary>Returns whether only a finalization can raise the given level to this release's.</summary>

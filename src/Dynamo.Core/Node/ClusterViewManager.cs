@@ -156,7 +156,7 @@ internal sealed class ClusterViewManager : INodeMachine
                 _nVals.OnReply(from, reply, effects);
                 break;
             default:
-                _gossip.OnMessage(from, message, effects);
+                if (SharesProperties(from)) _gossip.OnMessage(from, message, effects);
                 break;
         }
 
@@ -320,16 +320,21 @@ internal sealed class ClusterViewManager : INodeMachine
         else _requests.Fail(request, new(ErrorCode.Unavailable, error), effects);
     }
 
+    // A lone initial member may have lost its disk, and be joining a member of its forgotten cluster. That member never
+    // acknowledges the join, and must not receive the bucket types of a second cluster.
+    private bool SharesProperties(NodeId node) => Membership.State.SoleFounder != _self
+        || Membership.State.Settled.Nodes.Length > 1 || !Membership.State.Newcomers.Contains(node);
+
     // Passes the current participants on to the failure detector, the gossip and the clock monitor.
     private void UpdatePeers()
     {
         if (ReferenceEquals(_history, Membership.History) && _rings == Membership.State) return;
         (_history, _rings, _revision) = (Membership.History, Membership.State, -1);
         ImmutableArray<NodeId> peers = [.. Membership.Peers];
+        _gossip.OnMembers(peers.Where(SharesProperties));
         if (!Peers.IsDefault && peers.SequenceEqual(Peers)) return;
         Peers = peers;
         _detector.OnMembers(peers);
-        _gossip.OnMembers(peers);
         _clocks.OnMembers(peers);
     }
 
