@@ -77,10 +77,10 @@ internal sealed class LevelNegotiation
     public bool SharesHistory(NodeId node, MembershipHistory history) => RecentLevelOf(node, history) > 0;
 
     /// <summary>Returns the message that announces this node's levels.</summary>
-    /// <remarks>A node that does not speak for the receiver's cluster withholds a finalized level.</remarks>
-    public MembershipDigest Announcement(MembershipHistory history, bool wantsReply, bool speaksForCluster)
+    /// <remarks>A <paramref name="substitute"/> is announced in place of a finalized level.</remarks>
+    public MembershipDigest Announcement(MembershipHistory history, bool wantsReply, int? substitute)
     {
-        var active = speaksForCluster || _durable <= FormatLevel.LastAutomatic ? _durable : 0;
+        var active = _durable <= FormatLevel.LastAutomatic ? _durable : substitute ?? _durable;
         return new FormatLevel(OfferedLevel, active, wantsReply, FormatLevel.FingerprintOf(history)).ToMessage();
     }
 

@@ -6,9 +6,11 @@ public sealed partial class Membership
     // Releases up to 0.8.0 adopt any level from any node, so the sender has to hold back too.
     internal void AnnounceLevel(NodeId to, bool wantsReply, Effects effects)
     {
-        var speaksForCluster = State.TakesPart && State.Settled.HasMember(_self) && TakesPart(to)
-            && (State.Settled.HasMember(to) || _level.SharesHistory(to, History));
-        effects.Send(to, _level.Announcement(History, wantsReply, speaksForCluster));
+        var speaksForCluster = State.TakesPart && State.Settled.HasMember(_self) && TakesPart(to);
+        var mayBeOfAnotherCluster =
+            !State.Settled.HasMember(to) && _level.LacksActiveLevel(to) && !_level.SharesHistory(to, History);
+        int? substitute = !speaksForCluster ? 0 : mayBeOfAnotherCluster ? FormatLevel.LastAutomatic : null;
+        effects.Send(to, _level.Announcement(History, wantsReply, substitute));
     }
 
     /// <inheritdoc cref="LevelNegotiation.Store"/>
