@@ -13,10 +13,11 @@ internal static class Upgrades
     [
         (11, "Sequence numbers that are unique across the shards of new streams"),
         (11, "A scrub schedule that survives restarts"),
-        (11, "Keeping unmerged rows and unaffected history after accept-loss, and naming a stalled merge"),
+        (11, "Keeping unaffected history after accept-loss, and naming a stalled merge"),
         (11, "Off-site backups with redundant metadata, checkpoints, partial restores and fewer requests"),
         (11, "S3 prefixes that start with a slash"),
         (11, "Less polling by global tables"),
+        (11, "A fallback to one replica that does not repeat the .NET client's put"),
     ];
 
     /// <summary>Returns whether only a finalization can raise the given level to this release's.</summary>
