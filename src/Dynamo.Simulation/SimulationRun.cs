@@ -93,8 +93,8 @@ public sealed class SimulationRun
         if (_simulator.Environment.QueriesDuringHandoff) _indexes.QueryDuringHandoff();
         _watches.Start();
         _faults.Start();
-        new SafetyAuditor(_simulator, (node, what) => _untrueReport ??= $"At {_simulator.Now / 1e6:F6} s, {node.Name} {what}.")
-            .Start();
+        new SafetyAuditor(_simulator, (node, what) =>
+            _untrueReport ??= $"At {_simulator.Now / 1e6:F6} s, {node.Name} {what}.").Start();
         _workload.Start();
         _counters.Start();
         _data.Start();

@@ -2,7 +2,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation.Tests;
 
-/// <summary>Each fault of the drill on a calm cluster with default settings, with and without its planted bug.</summary>
+/// <summary>Each fault of the drill on a calm cluster, with and without its planted bug.</summary>
 public sealed class HealthDrillTests
 {
     // The seed selects the fault.

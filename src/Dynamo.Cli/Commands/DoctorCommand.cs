@@ -16,7 +16,7 @@ internal static class DoctorCommand
     private const string Details = """
         Checks the settings, ports, data directory, disk, SQLite library, open file limit, authentication and TLS, token
         files, certificate expiry, and connectivity to the other members. If the node is running, also checks that it is
-        ready. With --url, compares settings and clocks with a cluster, and reports its health. Run it as the node's user.
+        ready. With --url, also checks a running cluster's settings, clocks and health. Run it as the node's user.
         With --url and no --config, checks only the cluster. --production adds the checks of the production checklist:
         nodes, zones, partitions, storage engines, and the backups and protection of tables.
 
@@ -28,7 +28,7 @@ internal static class DoctorCommand
 
         Exit codes:
           0  no check failed; there may be warnings
-          1  a check failed: the node would not work, or the cluster has an error; with --production, also after a warning
+          1  the node would not work, or the cluster has an error; with --production, also after a warning
         """;
 
     public static Command Create(Session session)

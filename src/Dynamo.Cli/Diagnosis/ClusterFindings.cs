@@ -35,7 +35,7 @@ internal static class ClusterFindings
     private static IEnumerable<HealthFinding> OfNode(ClusterHealth health, MemberReport row)
     {
         var name = row.Member.Name;
-        var isSurveyed = health.Problems?.Any(problem => problem.Node == name && problem.Is(Kind.Unresponsive)) == false;
+        var isSurveyed = health.Problems?.Any(p => p.Node == name && p.Is(Kind.Unresponsive)) == false;
         return NodeChecks.Of(name, row.Report ?? [])
             .Where(finding => !isSurveyed || finding.Check is not ("refilling" or "catching_up"));
     }
@@ -115,7 +115,8 @@ internal static class ClusterFindings
                 .Select(static nodes => $"'{nodes.Key}' on {string.Join(", ", nodes)}").ToList();
             if (values.Count > 1)
                 yield return new(
-                    Warning, "settings_differ", "", $"The nodes disagree on {setting.Key}: {string.Join("; ", values)}.",
+                    Warning, "settings_differ", "",
+                    $"The nodes disagree on {setting.Key}: {string.Join("; ", values)}.",
                     "Make the files agree, and run 'dynamo reload'.");
         }
     }

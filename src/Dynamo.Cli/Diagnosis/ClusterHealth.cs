@@ -53,7 +53,8 @@ internal sealed record ClusterHealth(
         return new(cluster, rows, problems, tables.During(safety.TableOutage, isSurveyed), safety.TableOutage);
     }
 
-    private static async Task<MemberReport> Query(MemberResponse member, MemberConnector members, CancellationToken cancel)
+    private static async Task<MemberReport> Query(
+        MemberResponse member, MemberConnector members, CancellationToken cancel)
     {
         if (member.Url.Length == 0) return new MemberReport(member, null, null);
         try

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>Notices a raised n_val, and has every peer confirm it, so that the refill which follows is complete.</summary>
+/// <summary>Notices a raised n_val, and has every peer confirm it before the refill begins.</summary>
 /// <remarks>
 /// Only the mark of <see cref="StoreFill"/> is stored, so a node that restarts meanwhile compares all its replicas.
 /// </remarks>

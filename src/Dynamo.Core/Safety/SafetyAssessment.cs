@@ -103,7 +103,7 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
 
     /// <summary>Returns the problem of a voter that may have missed writes.</summary>
     public static SafetyProblem CatchingUp(NodeId node, string extent) =>
-        new(Kind.CatchingUp, $"{node} is catching up on writes that it may have missed {extent}.", Wait) { Node = node };
+        new(Kind.CatchingUp, $"{node} is catching up on any missed writes {extent}.", Wait) { Node = node };
 
     private static SafetyProblem Unverified(ClusterView view) => new(
         Kind.Unverified,

@@ -4,7 +4,7 @@ using Dynamo.Platform;
 
 namespace Dynamo.Simulation.Tables;
 
-/// <summary>Has the storage reject one table's bases, and checks that the health checks report the failing job.</summary>
+/// <summary>Has the storage reject one table's bases, and checks that the failing job is reported.</summary>
 internal sealed class FailingJobDrill(TableCluster cluster, RunJournal journal)
 {
     public static readonly PlantedBug Bug = new(

@@ -2,7 +2,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>Leaves one replica of a healed cluster incomplete, and replaces a disk on the first "safe to stop".</summary>
+/// <summary>Leaves one replica incomplete, and replaces a disk on the first "safe to stop".</summary>
 /// <remarks>
 /// Random faults are too short to outlast a journal, and rarely combine in these ways. The drill writes its own keys
 /// over a reliable network, so it can hold every report against the disks without any excuse.
@@ -142,7 +142,7 @@ internal sealed class HealthDrill(Simulator simulator, Verdict verdict)
             {
                 var state = owner.Disk.IsDamaged ? "is damaged" : "lacks acknowledged writes";
                 if (!report.ObstaclesToData(owner.Name).Any()) Violate($"{owner.Name} has no finding, but {state}");
-                foreach (var other in _owners.Where(other => other != owner && !report.ObstaclesToStop(other.Name).Any()))
+                foreach (var other in _owners.Where(n => n != owner && !report.ObstaclesToStop(n.Name).Any()))
                     Violate($"{other.Name} was called safe to stop, although {owner.Name} {state}");
             }
 
@@ -154,7 +154,7 @@ internal sealed class HealthDrill(Simulator simulator, Verdict verdict)
 
     private bool Insist(ClientRequest request, Func<SimulatedNode> at, Func<Outcome?, bool> isDone)
     {
-        for (var limit = simulator.Now + LivenessLimit; simulator.Now < limit; simulator.Run(_random.Jitter(Second / 4)))
+        for (var end = simulator.Now + LivenessLimit; simulator.Now < end; simulator.Run(_random.Jitter(Second / 4)))
         {
             List<Outcome?> outcomes = [];
             simulator.Request(at(), request, outcomes.Add);

@@ -46,7 +46,8 @@ internal sealed class SafetyAuditor(Simulator simulator, Action<SimulatedNode, s
         for (var index = 0; index < simulator.Environment.Partitions; index++)
         {
             var partition = new PartitionId(index);
-            var states = simulator.Present.ToDictionary(static n => n.Name, n => ConsensusMonitor.StateOf(n, partition));
+            var states = simulator.Present
+                .ToDictionary(static n => n.Name, n => ConsensusMonitor.StateOf(n, partition));
             if (states.Values.Select(static s => s?.Report.Configuration).MaxBy(static c => c?.Epoch) is not { } latest)
                 continue;
             var intact = latest.Voters.Where(voter =>
@@ -59,7 +60,8 @@ internal sealed class SafetyAuditor(Simulator simulator, Action<SimulatedNode, s
     private IEnumerable<(NodeId, string)> LastCopies()
     {
         var disks = simulator.Present.Select(static node => (node.Name, Disk: node.Disk.Durable)).ToList();
-        var copies = disks.SelectMany(static node => node.Disk.RowClocks().Select(row => (row.Key, node.Name, row.Clock)))
+        var copies = disks
+            .SelectMany(static node => node.Disk.RowClocks().Select(row => (row.Key, node.Name, row.Clock)))
             .ToLookup(static copy => copy.Key);
         var (history, ring) = (simulator.Recorder.History, simulator.Ring);
         return

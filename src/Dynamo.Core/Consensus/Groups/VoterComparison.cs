@@ -88,7 +88,7 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
         ScheduleSoon();
     }
 
-    /// <summary>Returns whether a crash would cancel no pass that is needed, and otherwise starts to store that.</summary>
+    /// <summary>Returns whether any need for a pass is durable, and otherwise starts to store it.</summary>
     public bool TryRecordDebt() => !(IsBehind || Node.JournalReader.HasOpenGap(Group)) || _bookmark.TrySaveGap();
 
     /// <summary>Erases the record of a gap for which another journal has made up.</summary>

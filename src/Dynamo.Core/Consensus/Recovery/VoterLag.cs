@@ -1,11 +1,11 @@
 namespace Dynamo.Core;
 
-/// <summary>Reports the groups in which this node votes, but has yet to receive writes that it may have missed.</summary>
+/// <summary>Reports the groups in which this node votes, but may have missed writes.</summary>
 internal sealed class VoterLag(ConsensusNode node) : ConsensusTask(node)
 {
     private int _reported = -1;
 
-    /// <summary>Starts to watch the groups. A delay keeps the routine reading of a journal from being reported.</summary>
+    /// <summary>Starts to watch the groups. The delay leaves out a journal that is soon read.</summary>
     public void OnFallenBehind() => WakeBy(Node.Now + (Node.Settings.ReplicaTimeout * 4));
 
     /// <summary>Returns the reports for a survey. One for an operator also starts the work that is owed.</summary>
