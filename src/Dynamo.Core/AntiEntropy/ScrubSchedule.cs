@@ -4,7 +4,9 @@ namespace Dynamo.Core;
 /// <param name="VerifiedSince">The start of the last scrub that read every row, or else of the schedule.</param>
 /// <param name="StartsAt">The start of the scrub that is running, or else of the next.</param>
 /// <param name="NextPartition">The first partition that this scrub has yet to finish.</param>
-internal sealed record ScrubSchedule(Instant VerifiedSince, Instant StartsAt, int NextPartition = 0)
+/// <param name="HasDamage">Whether the node knows of damage that has not been repaired.</param>
+internal sealed record ScrubSchedule(
+    Instant VerifiedSince, Instant StartsAt, int NextPartition = 0, bool HasDamage = false)
 {
     public const string MetadataName = "scrub";
     public const int Level = 11;
@@ -16,7 +18,8 @@ internal sealed record ScrubSchedule(Instant VerifiedSince, Instant StartsAt, in
         {
             if (store.Cell(MetadataName) is not { } bytes) return null;
             var from = new WireReader(bytes.Span);
-            var stored = new ScrubSchedule(new(from.Signed()), new(from.Signed()), from.Count(int.MaxValue));
+            var stored = new ScrubSchedule(
+                new(from.Signed()), new(from.Signed()), from.Count(int.MaxValue), from.Bool());
             return from.Failed ? new ScrubSchedule(now, now) : stored;
         }
         catch (StoreFailedException)
@@ -31,6 +34,7 @@ internal sealed record ScrubSchedule(Instant VerifiedSince, Instant StartsAt, in
         to.Signed(VerifiedSince.Microseconds);
         to.Signed(StartsAt.Microseconds);
         to.Count(NextPartition);
+        to.Bool(HasDamage);
         return new StoreChange.PutCell(MetadataName, to.ToArray());
     }
 }

@@ -64,6 +64,8 @@ internal sealed class Scrubber(
         if (stored is null) SaveBy(now + SaveDelay);
         _schedule = stored ?? new(now, now + (period * ((1 + (VersionsHash.Mix(nextId()) % 1024)) / 1024.0)));
         if (_schedule.StartsAt > now + period || IsRequested) _schedule = new(_schedule.VerifiedSince, now);
+        for (var partition = 0; stored is { HasDamage: true } && partition < Partitions; partition++)
+            _failures[partition] = "The node stopped with damage, and has yet to scrub them again.";
         _readAt = _schedule.StartsAt > now ? _schedule.StartsAt : now;
         effects.Observe(new Observation.Scrubbed(_schedule.VerifiedSince));
         ReportFindings(now, effects);
@@ -186,7 +188,7 @@ internal sealed class Scrubber(
     private void Save(Instant now, Effects effects)
     {
         _saveAt = Instant.Never;
-        var saved = KnowsDamage ? new ScrubSchedule(_schedule.VerifiedSince, now) : _schedule;
+        var saved = KnowsDamage ? new ScrubSchedule(_schedule.VerifiedSince, now, HasDamage: true) : _schedule;
         if (_view!.FormatLevel >= ScrubSchedule.Level) effects.Write(new WriteId(nextId()), [saved.ToChange()]);
     }
 

@@ -22,7 +22,7 @@ internal sealed class GroupCensus
     public GroupConfiguration Latest { get; }
 
     /// <summary>Whether a member keeps rows that a forced merge has missed.</summary>
-    public bool HasUnmergedRows => _replies.Values.Any(reply => reply.Reports[_offset].Fault == GroupFault.Unmerged);
+    public bool HasUnmergedRows => _replies.Values.Any(reply => reply.IsUnmerged(_offset));
 
     /// <summary>Whether enough voters have confirmed that they serve requests.</summary>
     public bool HasMajority => Latest.Nodes.Count(IsHeldBy) >= Latest.Majority;

@@ -101,6 +101,7 @@ internal sealed class ConsensusGroup
         {
             var report = Repair.Qualify(State.Report);
             return _node.View.FormatLevel < GroupConfiguration.MergeLevel || report.Fault != GroupFault.None ? report
+                : State.IsUnmerged ? report with { Fault = GroupFault.Unmerged }
                 : Rows.AreUnreadable ? report with { Fault = GroupFault.Unreadable }
                 : report.Role == GroupRole.Syncing && Role == GroupRole.Syncing && _gauge.IsStalled
                     ? report with { Fault = GroupFault.Stalled }
@@ -200,7 +201,7 @@ internal sealed class ConsensusGroup
 
         // No merge expects the rows of a node that has left or was removed.
         var keepsRows = State.IsMissedBy(configuration, _node.Voter) && Rows.MayExist()
-            && (State.Report.Fault == GroupFault.Unmerged || IsMember);
+            && (State.IsUnmerged || IsMember);
         var next = keepsRows ? State.KeepUnmerged(configuration) : State.Adopt(configuration, _node.Voter);
         ChangeRole(next, next.Report.IsSource ? LogGeneration.OnAdopted(this, configuration, _node.View) : []);
     }

@@ -7,7 +7,7 @@ internal static class GroupFindings
 
     public static IEnumerable<HealthFinding> Of(NodeId self, IEnumerable<ConsensusGroup> groups)
     {
-        foreach (var type in ByType(static group => group.State.Report.Fault == GroupFault.Unmerged))
+        foreach (var type in ByType(static group => group.State.IsUnmerged))
         {
             yield return new HealthFinding(
                 HealthSeverity.Error, "unmerged_rows", self.Name,

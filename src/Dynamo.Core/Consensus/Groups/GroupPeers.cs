@@ -18,7 +18,7 @@ internal sealed class GroupPeers(ConsensusNode node, ConsensusGroup group) : Con
         group.Role is GroupRole.Retired or GroupRole.Clearing or GroupRole.Syncing or GroupRole.Resigned
         || group.Move.IsMoving || (group.Reconfigurer.IsNeeded && !group.Move.IsQueued);
 
-    private bool MayDiscard => group.State.Report is { Role: GroupRole.Retired, Fault: GroupFault.None };
+    private bool MayDiscard => group.Role == GroupRole.Retired && !group.State.IsUnmerged;
 
     // The owners are included because all the nodes of an old configuration may be gone.
     private IEnumerable<NodeId> Recipients => group.Configuration.Nodes.Union(group.Configuration.Sources)

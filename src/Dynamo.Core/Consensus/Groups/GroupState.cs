@@ -14,6 +14,13 @@ internal sealed record GroupState(
 {
     private const byte FormatVersion = 1;
 
+    // Before the fault can be stored, a floor marks unmerged rows. A retired node has no other use for one.
+    private static readonly Ballot UnmergedMark = Ballot.Of(epoch: 0, round: 1, voter: 0);
+
+    /// <summary>Whether the node keeps rows that a forced merge has missed.</summary>
+    public bool IsUnmerged =>
+        Report.Fault == GroupFault.Unmerged || (Report.Role == GroupRole.Retired && Floor == UnmergedMark);
+
     /// <summary>Reads a group's state from the store.</summary>
     /// <exception cref="StoreFailedException">The entry cannot be read.</exception>
     public static GroupState Load(INodeStore store, ConsistentType type, PartitionId partition, Voter self)
@@ -27,6 +34,8 @@ internal sealed record GroupState(
 
         var state = Decode(bytes.Span)
             ?? throw new StoreFailedException($"The metadata entry '{type.GroupCell(partition)}' is invalid.");
+
+        if (state.IsUnmerged) return state with { VoterId = self.Id };
 
         // A store with a new id has forgotten later votes. Its rows are kept in case an administrator accepts a loss.
         return state.VoterId == self.Id ? state : new GroupState(self.Id, state.Report with
@@ -85,13 +94,17 @@ internal sealed record GroupState(
     /// retired and no source, are merely an old copy.
     /// </remarks>
     public bool IsMissedBy(GroupConfiguration next, Voter self) => (!next.IsForced || next.ExpectsOtherStoreThan(self))
-        && (Report.Fault == GroupFault.Unmerged
-            || (next.ForcedEpoch != Report.Configuration.ForcedEpoch
-                && (Report.IsSource || Report.Role > GroupRole.Retired)));
+        && (IsUnmerged
+            || (next.FollowsMergeSince(Report.Configuration) && (Report.IsSource || Report.Role > GroupRole.Retired)));
 
     /// <summary>Returns the state in which the node follows a configuration without touching its rows.</summary>
-    public GroupState KeepUnmerged(GroupConfiguration next) =>
-        new(VoterId, new GroupReport(next, GroupRole.Retired, IsSource: false) { Fault = GroupFault.Unmerged });
+    public GroupState KeepUnmerged(GroupConfiguration next)
+    {
+        var report = new GroupReport(next, GroupRole.Retired, IsSource: false);
+        return next.ForcedEpoch > 0
+            ? new GroupState(VoterId, report with { Fault = GroupFault.Unmerged })
+            : new GroupState(VoterId, report, UnmergedMark);
+    }
 
     /// <summary>Returns the state after a row was found to be damaged or lost.</summary>
     /// <remarks>A forced configuration uses whatever rows survive, so its sources remain sources.</remarks>

@@ -139,7 +139,7 @@ internal sealed class LossRecovery(
         var replies = _members.ToDictionary(static member => member.Key, static member => member.Value!);
         var group = new GroupCensus(replies, offset, unknown: new SortedSet<NodeId>());
         if (partition == _generationPartition) _isGenerationServed = group.HasMajority;
-        var isUnmerged = !MemberWith(GroupFault.Unmerged).IsNone;
+        var isUnmerged = replies.Values.Any(reply => reply.IsUnmerged(offset));
         if (group.HasMajority && !isUnmerged)
         {
             _renewal?.LostIn.Remove(partition);
@@ -154,8 +154,8 @@ internal sealed class LossRecovery(
 
         // A member that has yet to adopt a forced configuration may be about to offer its unmerged rows.
         var latest = group.Latest;
-        if (!group.IsLost && !replies.Values.Any(reply => reply.Reports[offset] is { Fault: GroupFault.Unmerged } report
-            && report.Configuration.Epoch == latest.Epoch))
+        if (!group.IsLost && !replies.Values.Any(reply => reply.IsUnmerged(offset)
+            && reply.Reports[offset].Configuration.Epoch == latest.Epoch))
         {
             _lostIn.Remove(partition);
             return MemberWith(GroupFault.Stalled) is { IsNone: false } stalled

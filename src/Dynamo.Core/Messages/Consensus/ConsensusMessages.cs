@@ -196,7 +196,14 @@ internal sealed record GroupSurvey(RequestId Id, GroupId First) : Message
 
 /// <summary>The response to <see cref="GroupSurvey"/>, with a report for each consecutive partition.</summary>
 internal sealed record GroupSurveyReply(RequestId Id, ulong VoterId, ImmutableArray<GroupReport> Reports)
-    : Message, IConsensusResponse;
+    : Message, IConsensusResponse
+{
+    /// <summary>Returns whether the sender keeps rows of a group that a forced merge has missed.</summary>
+    /// <remarks>Where the fault cannot be sent yet, it shows in a voter that stays retired.</remarks>
+    public bool IsUnmerged(int offset) => Reports[offset].Fault == GroupFault.Unmerged
+        || (Reports[offset] is { Role: GroupRole.Retired } report && VoterId != 0
+            && report.Configuration.Voters.Any(voter => voter.Id == VoterId));
+}
 
 /// <summary>A node-local request to restart a type's lost groups, answered by <see cref="ForwardReply"/>.</summary>
 internal sealed record AcceptLoss(RequestId Id, string Type, TimeSpan Remaining, bool OnlyWaits = false) : Message;

@@ -26,6 +26,9 @@ internal sealed record GroupConfiguration(
 
     private const int MaxSources = ushort.MaxValue;
 
+    // More than a group chooses during a node's absence. A forced epoch is the number of minutes since 2026.
+    private const int MaxMissedEpochs = 100;
+
     // The byte that follows the sources. It is preceded by AfterMerge and its fields, if there is a forced epoch.
     private const byte Chosen = 0, Forced = 1, ChosenWithGap = 2, AfterMerge = 3;
 
@@ -125,6 +128,14 @@ internal sealed record GroupConfiguration(
     public bool ExpectsOtherStoreThan(Voter voter) => IsForced && Sources.IndexOf(voter.Node) is >= 0 and var index
         && (index < SourceIds.Length ? SourceIds[index] != voter.Id
             : IndexOf(voter.Node) >= 0 && !Voters.Contains(voter));
+
+    /// <summary>Returns whether a configuration has been forced after an earlier one, up to this one.</summary>
+    /// <remarks>
+    /// Without a recorded epoch, the evidence is that epochs were skipped and a majority of the stores were replaced.
+    /// </remarks>
+    public bool FollowsMergeSince(GroupConfiguration earlier) => IsForced || ForcedEpoch != earlier.ForcedEpoch
+        || (ForcedEpoch == 0 && PreviousEpoch - earlier.Epoch > MaxMissedEpochs
+            && earlier.Voters.Count(voter => !Voters.Contains(voter)) >= earlier.Majority);
 
     public GroupConfiguration Successor(int ringNumber, ImmutableArray<Voter> voters, int minEpoch = 0) =>
         new(Math.Max(Epoch + 1, minEpoch), ringNumber, voters, [.. Nodes])

@@ -1,0 +1,27 @@
+using Dynamo.Testing;
+
+namespace Dynamo.Core.Tests;
+
+public sealed class KnownDamageTests
+{
+    [Fact]
+    public void A_restart_does_not_make_a_damaged_node_look_healthy_until_its_scrub_reaches_the_row()
+    {
+        var cluster = new VirtualCluster(nodes: 1, partitions: 64);
+        var node = cluster.Nodes[0];
+        var key = Enumerable.Range(0, 100).Select(static i => Key.Of("b", $"k{i}"))
+            .MaxBy(key => cluster.Ring.PartitionOf(key).Index)!;
+        Assert.IsType<Stored>(cluster.Put(node, key, "a"));
+        RottingStore.Install(cluster, node).Corrupt(key);
+        Assert.True(cluster.Repair(node));
+        cluster.Kill(node);
+        var before = cluster.Observations.Count;
+
+        cluster.Start(node);
+        cluster.Run(TimeSpan.FromSeconds(5));
+
+        Assert.DoesNotContain(cluster.Observations.Skip(before), static seen =>
+            seen.Observation is Observation.HealthReported(Scrubber.Component, []));
+        Assert.Equal("corrupt_rows", Assert.Single(cluster.Findings(node, Scrubber.Component)).Check);
+    }
+}

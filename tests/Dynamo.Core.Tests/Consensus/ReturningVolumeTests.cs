@@ -1,0 +1,129 @@
+using Dynamo.Storage;
+
+namespace Dynamo.Core.Tests;
+
+/// <summary>An intact volume returns after a loss was accepted without it.</summary>
+public sealed class ReturningVolumeTests
+{
+    private const int OldLevel = GroupConfiguration.MergeLevel - 1;
+
+    private static readonly AcceptLossRequest Accept = new(ConsistentCluster.Type, TimeSpan.FromSeconds(45));
+
+    private ConsistentCluster _c = null!;
+
+    private NodeId Survivor => _c.Owners[0];
+
+    private NodeId Other => _c.Owners[1];
+
+    [Theory]
+    [InlineData(OldLevel, 3, false)]
+    [InlineData(OldLevel, 3, true)]
+    [InlineData(OldLevel, 5, false)]
+    [InlineData(FormatLevel.Newest, 5, true)]
+    public void Its_rows_are_kept_and_can_be_merged(int level, int nodes, bool reconfiguresFirst)
+    {
+        var volume = AcceptLossWithoutVolumes(level, nodes)[0];
+        if (reconfiguresFirst) Replace(Other);
+
+        _c.Cluster.RollBack(Survivor, volume);
+        _c.Run(30);
+        _c.Restart(Survivor);
+        _c.Run(30);
+
+        Assert.True(_c.RowAt(Survivor).HasContent);
+        Assert.Equal("unmerged_rows", Assert.Single(_c.Cluster.Findings(Survivor, GroupFindings.Component)).Check);
+        AssertMerges();
+    }
+
+    [Theory]
+    [InlineData(OldLevel)]
+    [InlineData(FormatLevel.Newest)]
+    public void A_majority_of_the_volumes_can_return(int level)
+    {
+        var volumes = AcceptLossWithoutVolumes(level);
+        foreach (var (node, volume) in _c.Owners.Zip(volumes).Take(2))
+        {
+            _c.Cluster.RollBack(node, volume);
+            _c.Run(30);
+        }
+
+        AssertMerges();
+    }
+
+    [Fact]
+    public void Keeping_the_rows_uses_no_new_format_while_a_downgrade_is_possible()
+    {
+        var volume = AcceptLossWithoutVolumes(OldLevel)[0];
+        var sent = _c.Capture(() =>
+        {
+            _c.Cluster.RollBack(Survivor, volume);
+            _c.Run(30);
+            AssertMerges();
+        });
+
+        var reports = sent.OfType<GroupStatus>().Select(static status => status.Report)
+            .Concat(sent.OfType<GroupSurveyReply>().SelectMany(static reply => reply.Reports));
+        Assert.Equal([(GroupFault.None, 0)], reports.Select(r => (r.Fault, r.Configuration.ForcedEpoch)).Distinct());
+    }
+
+    [Fact]
+    public void An_old_volume_rejoins_if_no_loss_was_accepted()
+    {
+        _c = new ConsistentCluster(level: OldLevel);
+        _c.Put(Survivor, "old");
+        var volume = _c.Cluster.SnapshotDisk(Survivor);
+        Replace(Survivor);
+        Replace(Other);
+        _c.Put(Other, "new");
+
+        _c.Cluster.RollBack(Survivor, volume);
+        _c.Run(30);
+        _c.Settle();
+
+        Assert.Equal("new", _c.Read(Survivor));
+    }
+
+    private void Replace(NodeId node)
+    {
+        _c.Restart(node, wipe: true);
+        _c.Run(10);
+        _c.Settle();
+    }
+
+    private void AssertMerges()
+    {
+        Assert.IsType<Stored>(_c.Cluster.Execute(Other, Accept));
+        _c.Settle();
+        Assert.Equal("survivor", _c.Read(Other));
+    }
+
+    private List<MemoryEngine> AcceptLossWithoutVolumes(int level, int nodes = 3)
+    {
+        _c = new ConsistentCluster(nodes, level: level);
+
+        // Forced epochs count the minutes since 2026, and virtual time starts in 2001.
+        foreach (var node in _c.Cluster.Nodes) _c.Cluster.Stop(node);
+        foreach (var node in _c.Cluster.Nodes)
+        {
+            _c.Cluster.Clocks[node] = TimeSpan.FromDays(26 * 365);
+            _c.Cluster.Start(node);
+        }
+
+        _c.Run(10);
+        _c.Put(Survivor, "survivor");
+        _c.Run(1);
+        List<MemoryEngine> volumes = [];
+        foreach (var owner in _c.Owners.Skip(1).Append(Survivor).ToList())
+        {
+            // The survivor first passes the type on to the empty nodes.
+            if (owner == Survivor) _c.Run(30);
+            volumes.Insert(owner == Survivor ? 0 : volumes.Count, _c.Cluster.SnapshotDisk(owner));
+            _c.Restart(owner, wipe: true);
+        }
+
+        _c.Run(10);
+        Assert.IsType<Stored>(_c.Cluster.Execute(Other, Accept));
+        _c.Settle();
+        return volumes;
+    }
+}
