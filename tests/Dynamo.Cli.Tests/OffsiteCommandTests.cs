@@ -181,8 +181,10 @@ public sealed class OffsiteCommandTests : TableCopyFixture
             id = (await Sdk(lost).DescribeTableAsync(Orders)).Table.TableId;
         }
 
-        Exits(2, await OnStorage("prune", "--before", "2999-01-01T00:00Z"));
-        Exits(0, await OnStorage("prune", "--before", "2999-01-01T00:00Z", "--force"));
+        var now = OffsiteCommit.Show(DateTimeOffset.UtcNow);
+        Exits(2, await OnStorage("prune", "--before", now));
+        Exits(2, await OnStorage("prune", "--before", "2999-01-01T00:00Z", "--force"));
+        Exits(0, await OnStorage("prune", "--before", now, "--force"));
         Assert.Contains("Intact restore points: 1.", Exits(0, await OnStorage("verify")).Text);
         Directory.Delete(Path.Combine(Location, "timelines"), recursive: true);
         File.Delete(Objects("*").First(static path => Directory.GetParent(path)!.Name == "keys"));

@@ -100,7 +100,12 @@ internal sealed partial class OffsiteCommand
                 if ((old.Newest is not null && !all.Exists(other => other.NewestComplete > old.Newest))
                     || (old.Images is [.., var last] && !all.Exists(other => other.Images.LastOrDefault() > last)))
                     throw new CommandFailure(ExitCode.Failure, $"{id} has the newest restore point or image.");
-                if (!parse.GetValue(abandon)) RequireTables(old, all.MaxBy(static other => other.NewestComplete)!);
+                var (newest, abandons) = (all.MaxBy(static other => other.NewestComplete)!, parse.GetValue(abandon));
+                if (!abandons) RequireTables(old, newest);
+                var replacement = new ReplacementCheck(location, allowsMissingKey: abandons, cancel);
+                if (old.Newest is not null) await replacement.RequireIntactPoint(newest.Id);
+                if (old.Images.Count > 0)
+                    await replacement.RequireIntactImage(all.MaxBy(static other => other.Images.LastOrDefault())!.Id);
                 await new Timeline(location.Store, id, key: null, cancel).DeleteAll();
                 return Print(parse, new { Deleted = id }, $"The timeline {id} is deleted.");
             });
@@ -133,6 +138,12 @@ internal sealed partial class OffsiteCommand
             {
                 if (!parse.GetValue(force))
                     throw new CommandFailure(ExitCode.Usage, "This cannot be undone, so it needs --force.");
+
+                // A mistyped year, or a local time without its offset, would leave only the newest restore point.
+                var now = DateTimeOffset.UtcNow;
+                if (parse.GetValue(before) > now)
+                    throw new CommandFailure(
+                        ExitCode.Usage, $"--before is in the future. The time is now {OffsiteCommit.Show(now)}.");
                 var (timeline, time) = (await location.Open(parse.GetValue(_timeline), cancel), parse.GetValue(before));
                 var (points, images) = await OffsitePruning.Run(timeline, time!.Value);
                 return Print(parse, new { points, images }, $"Deleted restore points: {points}. Images: {images}.");
