@@ -144,7 +144,8 @@ internal sealed class ImportSources
     private void AddItems(string path, TextFile file, bool isTyped)
     {
         var opened = file.IsPipe ? file : null;
-        if (isTyped && FileKinds.LeadingDefinition(file.Head) is (var table, var schema, IsAlone: false))
+        var definition = isTyped ? FileKinds.LeadingDefinition(file.Head) : null;
+        if (definition is (var table, var schema, IsAlone: false, HasItems: false))
         {
             _others.Add(new ImportSource(table, [new ItemFile(path) { Opened = opened, DefinedTable = table }])
             {

@@ -59,7 +59,8 @@ internal static partial class FileKinds
 
     /// <summary>Returns the definition of a table with which a text starts, or null.</summary>
     /// <remarks>It is a request for CreateTable or a table's description. No attribute is a bare string.</remarks>
-    public static (string Table, JsonElement Schema, bool IsAlone)? LeadingDefinition(ReadOnlySpan<byte> text)
+    public static (string Table, JsonElement Schema, bool IsAlone, bool HasItems)? LeadingDefinition(
+        ReadOnlySpan<byte> text)
     {
         if (text.IndexOf("\"KeySchema\""u8) < 0) return null;
         text = text.TrimStart("\uFEFF"u8);
@@ -68,9 +69,10 @@ internal static partial class FileKinds
         {
             var first = JsonElement.ParseValue(ref reader);
             var table = JsonInput.Member(first, "Table") ?? JsonInput.Member(first, "TableDescription") ?? first;
+            var isAlone = text[(int)reader.BytesConsumed..].Trim(" \t\r\n\u001A"u8).IsEmpty;
             return JsonInput.Member(table, "TableName") is { ValueKind: JsonValueKind.String } name
                 && JsonInput.Member(table, "KeySchema") is { ValueKind: JsonValueKind.Array }
-                    ? (name.GetString()!, table, text[(int)reader.BytesConsumed..].Trim(" \t\r\n\u001A"u8).IsEmpty)
+                    ? (name.GetString()!, table, isAlone, HasItems(first) || HasItems(table))
                     : null;
         }
         catch (Exception error) when (error is JsonException or ApiException or InvalidOperationException)
@@ -78,6 +80,9 @@ internal static partial class FileKinds
             return null;
         }
     }
+
+    private static bool HasItems(JsonElement definition) =>
+        definition.EnumerateObject().Any(static member => member.Name is "Items" or "TableData" or "TableFacets");
 
     // Returns the first token of each member of the first object, as far as the head is valid JSON.
     private static Dictionary<string, JsonTokenType> FirstMembers(ReadOnlySpan<byte> head)

@@ -99,9 +99,9 @@ internal sealed partial class ItemFile(string path)
     // In concatenated dumps, the next table's items must not go into this one.
     private bool IsDefinition(JsonPart part)
     {
-        if (DefinedTable is null || FileKinds.LeadingDefinition(part.Json.Span) is not var (table, _, _)) return false;
-        return table == DefinedTable ? true : throw new InvalidDataException(
-            $"The table {FileMessages.Quote(table)} begins here. Put each table in its own file.");
+        if (DefinedTable is null || FileKinds.LeadingDefinition(part.Json.Span) is not { } found) return false;
+        return found.Table == DefinedTable ? !found.HasItems : throw new InvalidDataException(
+            $"The table {FileMessages.Quote(found.Table)} begins here. Put each table in its own file.");
     }
 
     // JSON lines may start with a bad line, and a CSV cell may have JSON on its lines, but with doubled quotes.

@@ -71,6 +71,18 @@ public sealed class ImportSourceTests : TableCopyFixture
         Assert.Equal("1=a 2=b 3=c", await States(_cluster));
     }
 
+    [Theory]
+    [InlineData("TableData")]
+    [InlineData("Items")]
+    public async Task Definitions_that_contain_items_are_rejected_before_anything_is_written(string member)
+    {
+        await CreateOrders();
+        var first = $"{Schema.ReplaceLineEndings("")["{'Table':".Length..^2]},'{member}':[{Row(1, "a")}]}}";
+        var rest = member == "Items" ? first.Replace("orders", "other") : Row(2, "b");
+        Assert.Contains("It defines a table", (await Run(Save("dump.json", $"{first}\n{rest}"))).Error);
+        Assert.Equal("", await States(_cluster));
+    }
+
     [Fact]
     public async Task A_models_maps_may_be_plain_or_repeat_their_type_but_a_mistyped_one_is_an_error()
     {
