@@ -51,6 +51,28 @@ public class TableIsolationTests(ITestOutputHelper output)
     });
 
     [Fact]
+    public void A_disabling_stream_ends_before_recovery_resumes_the_capture() => Run(nodes: 5, async cluster =>
+    {
+        var (table, simulator, ring) = (new Requests("orders"), cluster.Simulator, cluster.Simulator.Ring);
+        var created = (await cluster.Insist("CreateTable", table.Create(hasIndex: false, hasStream: true))).Body;
+        var stream = new StreamJournal(created.Text("TableDescription", "LatestStreamArn")!, new Lifetime(0, 0));
+        await cluster.Insist("PutItem", table.Put("h00", 1));
+        var up = ring.PreferenceList(GroupOwners.CatalogPartition(ring), 3);
+        var down = simulator.Nodes.Where(node => !up.Contains(node.Name)).ToList();
+        foreach (var node in down) simulator.Kill(node);
+        await cluster.Delay(15 * Second);
+        await Succeed(cluster, "UpdateTable", table.SetStream(isOn: false));
+        foreach (var node in down) simulator.Start(node);
+
+        await cluster.Insist("PutItem", table.Put("h00", 2));
+        await cluster.Insist("UpdateContinuousBackups", table.SetRecovery(isOn: true));
+        await cluster.Delay(2 * Second);
+        await cluster.Insist("PutItem", table.Put("h00", 3));
+        await new StreamConsumer(cluster, new RunJournal(), table, stream).Run();
+        Assert.Equal(1, Assert.Single(stream.Records).New);
+    });
+
+    [Fact]
     public void Gets_on_a_thousand_tables_cost_little_more_than_gets_on_one() => Run(nodes: 6, async cluster =>
     {
         const int rate = 300, seconds = 5;

@@ -57,16 +57,21 @@ internal sealed class Histories(TableStore store, Catalog catalog, TimeProvider 
             var log = table.History?.Log ?? NewLog();
             var isOutdated = false;
             var access = new TableLog(store, table, log);
-            var extent = await (drains ? access.Drain() : access.ReadExtent()).ConfigureAwait(false);
+
+            // If capture resumed before a disabling stream has its ends, the stream would continue after a gap.
+            var endsStream = HasGap(read);
+            var extent = await (drains || endsStream ? access.Drain() : access.ReadExtent()).ConfigureAwait(false);
             table = await Renew(read, extent.Generation).ConfigureAwait(false);
             if (!ReferenceEquals(table, read)) continue;
             table = await catalog.Update(read.Name, current =>
             {
                 isOutdated = current.Id != read.Id || current.History?.Log != read.History?.Log
+                    || HasGap(current) != endsStream
                     || current.History?.DisablingStream()?.CreatedAt != read.History?.DisablingStream()?.CreatedAt;
                 var started = current with { History = current.History ?? new TableHistory(log, extent.Generation) };
                 if (isOutdated) return current;
-                var changed = change(started, [.. extent.Ends.Select(static end => end.Page)]);
+                long[] ends = [.. extent.Ends.Select(static end => end.Page)];
+                var changed = change(endsStream ? End(started, ends) : started, ends);
                 return changed.History is { } next
                     ? changed with { History = Numbered(next, current.History) }
                     : changed;
@@ -158,6 +163,9 @@ internal sealed class Histories(TableStore store, Catalog catalog, TimeProvider 
         if (completed?.History?.Log == history.Log) await log.Store(checkpoint).ConfigureAwait(false);
         return completed;
     }
+
+    private static bool HasGap(TableDefinition table) =>
+        table.History?.DisablingStream() is not null && !table.IsCapturing;
 
     private TableHistory Numbered(TableHistory history, TableHistory? previous) =>
         history.WithNewStreamAt(store.Node.View()?.FormatLevel ?? 0, previous);
