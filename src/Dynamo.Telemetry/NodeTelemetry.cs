@@ -242,7 +242,9 @@ public sealed class NodeTelemetry : IDisposable
                 BytesWritten = requests.BytesWritten,
                 TransfersLeft = _counters.TransfersLeft,
                 Transfers = _transfers.Read(),
-                ScrubAge = _options.Time.GetUtcNow() - _counters.ScrubbedAt,
+                ScrubAge = _counters.ScrubbedAt is { } scrubbedAt
+                    ? _options.Time.GetUtcNow() - DateTimeOffset.UnixEpoch.AddMicroseconds(scrubbedAt.Microseconds)
+                    : null,
                 GroupsUnsettled = _counters.GroupsUnsettled,
                 InvariantViolations = _counters.InvariantViolations,
                 Transactions = _counters.Transactions,

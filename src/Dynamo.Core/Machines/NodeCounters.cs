@@ -49,7 +49,7 @@ public sealed class NodeCounters
     public int TransfersLeft { get; private set; }
 
     /// <inheritdoc cref="Observation.Scrubbed"/>
-    internal DateTimeOffset? ScrubbedAt { get; private set; }
+    internal Instant? ScrubbedAt { get; private set; }
 
     /// <inheritdoc cref="Observation.GroupsUnsettled"/>
     internal int GroupsUnsettled { get; private set; }
@@ -102,7 +102,7 @@ public sealed class NodeCounters
                 InvariantViolations++;
                 break;
             case Observation.Scrubbed scrub:
-                ScrubbedAt = DateTimeOffset.FromUnixTimeMilliseconds(scrub.VerifiedSince.Microseconds / 1000);
+                ScrubbedAt = scrub.VerifiedSince;
                 break;
             case Observation.GroupsUnsettled groups:
                 GroupsUnsettled = groups.Count;

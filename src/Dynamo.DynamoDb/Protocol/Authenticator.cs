@@ -54,7 +54,7 @@ internal sealed class Authenticator(Secrets secrets, HttpOptions options)
     private void RejectWebPage(HttpRequest request)
     {
         if (CorsFilter.Allows(request, options)) return;
-        if (request.Headers.Origin.Count > 0 || SameOrigin.Check(request, options) is not null)
+        if (request.Headers.Origin.Count > 0 || SameOrigin.Check(request, options, options.RequiresToken) is not null)
             throw ApiException.AccessDenied(
                 "Without access keys, this node accepts web pages only from dynamo.dynamodb.cors-origins.");
     }

@@ -13,9 +13,9 @@ namespace Dynamo.Http;
 internal static class SameOrigin
 {
     /// <summary>Returns an error if the request must be rejected.</summary>
-    public static DynamoError? Check(HttpRequest request, HttpOptions options)
+    public static DynamoError? Check(HttpRequest request, HttpOptions options, bool requiresToken)
     {
-        if (IsForeignName(request, options))
+        if (!requiresToken && IsForeignName(request, options))
             return new DynamoError(
                 ErrorCode.PermissionDenied,
                 "Over loopback and without a token, this node serves browsers only under an IP address or localhost; "
@@ -40,7 +40,7 @@ internal static class SameOrigin
 
     private static bool IsForeignName(HttpRequest request, HttpOptions options)
     {
-        if (options.RequiresToken || !request.Host.HasValue) return false;
+        if (!request.Host.HasValue) return false;
         if (request.Headers.AcceptLanguage.Count + request.Headers.Origin.Count == 0) return false;
         if (request.HttpContext.Connection.LocalIpAddress is not { } reached || !IPAddress.IsLoopback(reached)) return false;
         var name = request.Host.Host;

@@ -53,7 +53,7 @@ internal sealed class Dispatcher : IAsyncDisposable
                 await Run(http, target, Grant.Anonymous).ConfigureAwait(false);
             else if (target.Segments is [] && TablesEndpoint.IsCall(http.Request))
                 await TablesEndpoint.RejectWrongPort(http).ConfigureAwait(false);
-            else if (SameOrigin.Check(http.Request, _options) is { } originError)
+            else if (SameOrigin.Check(http.Request, _options, _secrets.RequiresToken) is { } originError)
                 await HttpResponses.Error(http, 403, originError).ConfigureAwait(false);
             else if ((IsConsole(http.Request, target) ? Grant.ConsolePage : TokenAuthentication.Authenticate(http.Request, _secrets)) is { } grant)
             {

@@ -49,7 +49,7 @@ public sealed class SlowPutTests() : TestKit("akka.test.single-expect-default = 
 
         internal static IStorageEngine Of(IStorageEngine inner, Func<bool> isStalled)
         {
-            var proxy = (StallingStore)Create(typeof(IStorageEngine), typeof(StallingStore));
+            var proxy = (StallingStore)(object)Create<IStorageEngine, StallingStore>();
             proxy._inner = inner;
             proxy._isStalled = isStalled;
             return (IStorageEngine)proxy;
