@@ -36,18 +36,21 @@ public sealed partial class LatestReleaseUpgradeTests(PackageFixture outside, IT
         using var system = ActorSystem.Create("shop", "akka.loglevel = ERROR");
         await using var client = DynamoClient.Start(system, new DynamoClientOptions { Contacts = _cluster.Contacts });
         using CancellationTokenSource stopWrites = new(), stopWatch = new();
-        var (watch, writes) = (Watch(client, stopWatch.Token), Write(client, stopWrites.Token));
+        var (watch, writes) = (Watch(client, stopWatch.Token), Write(client, tables, stopWrites.Token));
         var tableWrites = tables.Run(stopWrites.Token);
 
         await WaitForWrites();
         await tables.PauseConsumer();
-        await Roll(outside.NodeProgram);
+        await Roll(outside.NodeProgram, transactions: 5);
+
+        // The full load saturates two cores, which would slow down the remaining restarts.
+        tables.Pause = TimeSpan.FromSeconds(1);
         Assert.Contains("Nodes can return to", await Command("upgrade", "status"), StringComparison.Ordinal);
         var backedUp = tables.AcknowledgedOrders;
         var restorePoint = await BackUp(sdk);
         var offsitePoint = DateTime.UtcNow;
 
-        await Roll(oldProgram);
+        await Roll(oldProgram, transactions: 1);
         await RestoreTable(sdk, "by-old", restorePoint);
         var restored = await tables.VerifyCopy("by-old", backedUp);
         Assert.Equal(restored, await tables.VerifyCopy("by-new", backedUp));
@@ -61,7 +64,7 @@ public sealed partial class LatestReleaseUpgradeTests(PackageFixture outside, IT
             await tables.VerifyCopy($"{table}-offsite", backedUp);
         }
 
-        await Roll(outside.NodeProgram);
+        await Roll(outside.NodeProgram, transactions: 1);
         await FinalizeDespiteFailures();
         await WaitForWrites();
         await stopWrites.CancelAsync();
@@ -83,26 +86,27 @@ public sealed partial class LatestReleaseUpgradeTests(PackageFixture outside, IT
         await tables.VerifyCopy(ChaosTable.Name, backedUp);
 
         // Every other node is killed, so that each version also recovers the other's redo log.
-        async Task Roll(string program)
+        async Task Roll(string program, int transactions)
         {
             foreach (var node in AllNodes)
             {
                 if (node % 2 == 0 && !OperatingSystem.IsWindows()) Assert.Equal(0, await _cluster.Terminate(node));
                 Start(node, program);
                 await Eventually($"node{node + 1} is back", _cluster.IsFullyConnected);
-                await WaitForWrites();
+                await WaitForWrites(transactions);
             }
 
             await _cluster.AwaitLevel(OldLevel, AllNodes);
         }
 
-        async Task WaitForWrites()
+        async Task WaitForWrites(int transactions = 5)
         {
-            var (target, before) = (_created.Count + 20, tables.Acknowledged);
+            var (target, before) = (_created.Count + (4 * transactions), tables.Acknowledged);
             await Eventually("more writes are acknowledged", () => writes.IsCompleted || _created.Count >= target);
             await Eventually(
                 "every node commits more transactions",
-                () => tableWrites.IsCompleted || tables.Acknowledged.Zip(before, (now, then) => now - then).Min() >= 5);
+                () => tableWrites.IsCompleted
+                    || tables.Acknowledged.Zip(before, (now, then) => now - then).Min() >= transactions);
         }
     }
 
@@ -120,7 +124,7 @@ public sealed partial class LatestReleaseUpgradeTests(PackageFixture outside, IT
         return true;
     }
 
-    private async Task Write(DynamoClient client, CancellationToken stop)
+    private async Task Write(DynamoClient client, TableLoad tables, CancellationToken stop)
     {
         for (var i = 0; !stop.IsCancellationRequested; i++)
         {
@@ -141,7 +145,7 @@ public sealed partial class LatestReleaseUpgradeTests(PackageFixture outside, IT
                 if (isIncrementing) _unknownIncrements++;
             }
 
-            await Task.Delay(50, CancellationToken.None);
+            await Task.Delay(tables.Pause / 2, CancellationToken.None);
         }
     }
 

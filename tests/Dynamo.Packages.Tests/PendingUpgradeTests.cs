@@ -19,7 +19,7 @@ public sealed class PendingUpgradeTests(PackageFixture outside, ITestOutputHelpe
         for (var node = 0; node < 3; node++) _cluster.Start(node, oldProgram);
         await _cluster.AwaitLevel(Release.LatestLevel, 0);
         await Dynamo(0, "cluster", "grow", "node2", "node3");
-        using var tables = new TableLoad(_cluster.DynamoDbUrls.Skip(1).Take(2));
+        using var tables = new TableLoad(_cluster.DynamoDbUrls.Skip(1).Take(2)) { Pause = TimeSpan.FromSeconds(0.5) };
         await tables.CreateTable();
         using var stop = new CancellationTokenSource();
         var writes = tables.Run(stop.Token);

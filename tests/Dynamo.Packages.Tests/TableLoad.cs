@@ -22,6 +22,9 @@ internal sealed class TableLoad(IEnumerable<string> urls) : IDisposable
             _orders.Count(order => order.Key % _nodes.Count == node && order.Value == RegisterOutcome.Ok)),
     ];
 
+    /// <summary>The pause between the rounds of each writer.</summary>
+    public TimeSpan Pause { get; set; } = TimeSpan.FromMilliseconds(100);
+
     public List<long> AcknowledgedOrders => IdsOf(_orders, RegisterOutcome.Ok);
 
     public void Dispose() => _nodes.Dispose();
@@ -130,7 +133,7 @@ internal sealed class TableLoad(IEnumerable<string> urls) : IDisposable
         {
             _orders[id] = (await _nodes.Send(node, client => client.TransactWriteItemsAsync(Order(id), never))).Outcome;
             _hits[id] = (await _nodes.Send(node, client => client.UpdateItemAsync(Hit(), never))).Outcome;
-            await Task.Delay(100, never);
+            await Task.Delay(Pause, never);
         }
     }
 

@@ -9,6 +9,10 @@ namespace Dynamo.Packages.Tests;
 internal sealed class UpgradedCluster(string folder, ITestOutputHelper output, int size, bool servesTables = false)
     : IDisposable
 {
+    // These processes live for a minute, and would spend two fifths of their CPU time on optimizing code.
+    private static readonly Dictionary<string, string> LessJit =
+        new() { ["DOTNET_TieredPGO"] = "0", ["DOTNET_TC_CallCountThreshold"] = "2000" };
+
     private readonly LaunchedProcess?[] _nodes = new LaunchedProcess?[size];
     private readonly ConcurrentQueue<string> _log = new();
     private readonly int _port = FreePorts.NextRow(size);
@@ -42,7 +46,8 @@ internal sealed class UpgradedCluster(string folder, ITestOutputHelper output, i
         if (servesTables && node < TableNodes)
             arguments = [.. arguments, "-D", $"dynamo.dynamodb.port={_tablePorts[node]}"];
         _nodes[node]?.Dispose();
-        _nodes[node] = new LaunchedProcess(["dotnet", program, .. arguments], line => _log.Enqueue($"node{node + 1}: {line}"));
+        _nodes[node] = new LaunchedProcess(
+            ["dotnet", program, .. arguments], line => _log.Enqueue($"node{node + 1}: {line}"), environment: LessJit);
     }
 
     /// <summary>Kills every node, and deletes its data directory.</summary>
