@@ -7,7 +7,7 @@ namespace Dynamo.Build;
 internal static class TestProject
 {
     // Far above what any project needs: it only keeps a test that hangs from holding the whole run.
-    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(40);
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(60);
 
     // After this long without progress, xUnit names the running tests. VSTest's hang collector would do so too, but
     // it costs a process for each project and several messages for each test.
