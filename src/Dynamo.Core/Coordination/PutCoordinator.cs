@@ -201,7 +201,7 @@ public sealed class PutCoordinator
     /// <summary>Replaces replicas that have timed out, and ends the request at its deadline.</summary>
     public void OnTime(Instant now, Effects effects)
     {
-        if (Outcome is null && now >= _fallbackAt) OnQuorumTimeout();
+        if (Outcome is null && _fallbackAt != Instant.Never && now >= _fallbackAt) OnQuorumTimeout();
         switch (State)
         {
             case PutState.WritingLocally when now >= _deadline:
