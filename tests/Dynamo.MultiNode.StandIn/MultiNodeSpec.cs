@@ -22,7 +22,7 @@ public abstract class MultiNodeConfig
 }
 
 /// <summary>One role of a spec. The processes signal each other with files in a shared directory.</summary>
-public abstract class MultiNodeSpec : TestKitBase
+public abstract class MultiNodeSpec : TestKitBase, IDisposable
 {
     private const string Remoting = """
         akka.actor.provider = remote
@@ -66,7 +66,11 @@ public abstract class MultiNodeSpec : TestKitBase
             TimeSpan.FromMilliseconds(50));
     }
 
-    internal void Finish() => AfterTermination();
+    public void Dispose()
+    {
+        AfterTermination();
+        GC.SuppressFinalize(this);
+    }
 
     protected virtual void AfterTermination()
     {

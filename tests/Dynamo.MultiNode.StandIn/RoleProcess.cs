@@ -77,7 +77,7 @@ internal static class RoleProcess
             exitCode = 1;
         }
 
-        spec.Finish();
+        spec.Dispose();
         Environment.Exit(exitCode);
     }
 }
