@@ -70,7 +70,7 @@ internal sealed record OffsiteSummary(string Location, DateTimeOffset Now)
                 + "are down, and check that every node can reach dynamo.offsite.location."
         : Now - Image > MaxImageAge ? $"The newest off-site image is {Age(Image)} old. Check its scheduled backup."
         : LacksImage && Now - StartedAt > MaxImageAge
-            ? "The buckets and journals have no off-site image. Schedule 'dynamo backup --all --offsite'."
+            ? "The buckets and journals have no off-site image. Schedule 'dynamo backup' with --all and --offsite."
         : null;
 
     /// <summary>Returns whether all tables are protected, with the writes before an earlier status.</summary>

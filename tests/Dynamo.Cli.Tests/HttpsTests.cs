@@ -156,7 +156,7 @@ public sealed class HttpsTests : IDisposable
     [Fact]
     public async Task A_missing_permission_is_reported_and_a_renewed_certificate_keeps_its_hosts()
     {
-        await using var cluster = await EmbeddedCluster.StartAsync(new EmbeddedOptions { Partitions = 16 });
+        await using var cluster = await EmbeddedCluster.StartAsync(new() { Partitions = 16, HttpPort = 0 });
         await using var http = await DynamoHttp.StartAsync(
             cluster["node1"].Port, new HttpOptions { Tokens = [new AccessToken("grafana", Right.Read) { Token = "reads" }] });
         string[] connection = ["--url", http.Url, "--token", "reads"];

@@ -33,7 +33,7 @@ public sealed class RightsTests
         ("/types/t/transaction", "", "", "POST", ""), ("/types/t/snapshot", "", "POST", "", ""),
         ("/admin/edit/b/k", "", "", "POST", ""), ("/admin/buckets", "", "GET HEAD", "", ""),
         ("/admin/tables", "", "GET HEAD", "", ""), ("/admin/dynamodb", "", "POST", "", ""),
-        ("/admin/top", "", "", "", "GET"),
+        ("/admin/top", "", "", "", "GET"), ("/admin/upgrade", "", "GET HEAD", "", "POST"),
         ("/admin/overview", "", "GET HEAD", "", ""), ("/admin/safety", "", "GET HEAD", "", ""),
         ("/admin/has-data", "", "GET HEAD", "", ""), ("/admin/safe-to-stop", "", "GET HEAD", "", ""),
         ("/mapred", "", "GET HEAD POST PUT DELETE", "", ""), ("/search/x", "", "GET HEAD POST PUT DELETE", "", ""),

@@ -59,6 +59,7 @@ internal sealed record S3Settings(Uri Endpoint)
         var (pathStyle, usesChain) = (Switch("path-style") ?? true, Switch("credential-chain") ?? false);
         var (id, secret, file, caFile) = (read(Id), read(Secret), read(SecretFile), read("ca-file"));
         var region = read("region") is { Length: > 0 } named ? named : DefaultRegion;
+        var proxyText = read("proxy");
         if (read("endpoint") is not { Length: > 0 } text) return null;
         if (!Uri.TryCreate(text, UriKind.Absolute, out var url)
             || url is not ({ Scheme: "http" or "https", PathAndQuery: "/", UserInfo: "" } or { IsFile: true }))
@@ -78,7 +79,7 @@ internal sealed record S3Settings(Uri Endpoint)
         else if (id.Any(static c => c is <= ' ' or > '~'))
             errors.Add($"{nameOf(Id)} must have only printable ASCII characters, without spaces.");
         Uri? proxy = null;
-        if (read("proxy") is [_, ..] proxyText && !(Uri.TryCreate(proxyText, UriKind.Absolute, out proxy)
+        if (proxyText.Length > 0 && !(Uri.TryCreate(proxyText, UriKind.Absolute, out proxy)
             && proxy is { Scheme: "http" or "https", PathAndQuery: "/", UserInfo: "" }))
             errors.Add($"{nameOf("proxy")} must be a URL without a path or password, such as \"http://proxy:3128\".");
         var reason = "";

@@ -40,7 +40,7 @@ internal sealed class ConsistentCluster
         if (!CreateType()) return $"The bucket type is not ready after {LivenessLimit / Second} s: {Groups.Describe()}.";
         if (prepare?.Invoke() is { } unprepared) return unprepared;
         _faults.Start();
-        new SafetyAuditor(_simulator, _simulator.Invariants!.Violate).Start();
+        if (_simulator.Invariants is { } invariants) new SafetyAuditor(_simulator, invariants.Violate).Start();
         Rollback.Start();
         SlowCopies.Start(_simulator);
         return null;
