@@ -47,6 +47,8 @@ public sealed class SweptNode : IAsyncLifetime
 
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
         {
+            // A claim is renewed beside its task, so skipping that wait would make the task's time race ahead.
+            if (dueTime == JobClaim.Lifetime / 6) return System.CreateTimer(callback, state, dueTime, period);
             Skip(dueTime);
             return System.CreateTimer(callback, state, TimeSpan.Zero, period);
         }
