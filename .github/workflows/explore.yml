@@ -27,6 +27,16 @@ jobs:
           name: explore-log
           path: explore.log
 
+  planted-bugs:
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-dotnet@v4
+        with:
+          global-json-file: global.json
+      - run: dotnet test -c Release tests/Dynamo.Simulation.Tests --filter Schedule=Nightly
+
   chaos:
     name: chaos ${{ matrix.options }}
     strategy:

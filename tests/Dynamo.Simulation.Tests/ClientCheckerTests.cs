@@ -11,6 +11,7 @@ public class ClientCheckerTests
     [InlineData(typeof(RemovedPlacesStayAway), "hand-over-puts", "data-types")]
     [InlineData(typeof(AcknowledgedValuesStay), "replace-as-dead", "replace-living")]
     [InlineData(typeof(WhatStaysIsFound), "conceal-emptiness", "presence")]
+    [Trait("Schedule", "Nightly")]
     public void Each_checker_catches_a_planted_bug(Type checker, string bug, string profile) =>
         MutantSearch.AssertCaughtBy((Checker)Activator.CreateInstance(checker)!, bug, profile);
 

@@ -44,6 +44,7 @@ public class CounterCheckerTests
     [InlineData("count-twice")]
     [InlineData("hand-to-two")]
     [InlineData("start-from-sum")]
+    [Trait("Schedule", "Nightly")]
     public void The_checker_catches_planted_counter_bugs(string bug) =>
         MutantSearch.AssertCaughtBy(new CountersCountOnce(), bug, "calm");
 

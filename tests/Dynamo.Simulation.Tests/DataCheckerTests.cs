@@ -66,6 +66,7 @@ public class DataCheckerTests
     [InlineData("forget-remove")]
     [InlineData("remove-unseen")]
     [InlineData("count-field-twice")]
+    [Trait("Schedule", "Nightly")]
     public void The_checker_catches_planted_set_and_map_bugs(string bug) =>
         MutantSearch.AssertCaughtBy(new SetsAndMapsMerge(), bug, FaultProfile.Data);
 

@@ -8,6 +8,7 @@ public class MutantTests
 
     [Theory]
     [MemberData(nameof(Bugs))]
+    [Trait("Schedule", "Nightly")]
     public void Every_planted_bug_is_caught_in_its_profile(string name)
     {
         var profile = Simulations.FindBug(name)!.Profile;

@@ -15,6 +15,7 @@ public class PartitionedIndexTests(ITestOutputHelper output)
     [Theory]
     [Trait("Speed", "Slow")]
     [MemberData(nameof(Bugs))]
+    [Trait("Schedule", "Nightly")]
     public void The_index_checker_catches_each_planted_bug(string bug) => MutantSearch.AssertCaught(
         $"{bug}/{nameof(TableChecker)}", bug, Simulations.Tables,
         static report => report.Verdict.Findings.Any(static finding => finding.Checker == TableChecker.Indexes));

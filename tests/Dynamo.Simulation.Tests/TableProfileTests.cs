@@ -27,6 +27,7 @@ public class TableProfileTests
     [InlineData("drop-moved-item", TableChecker.Indexes)]
     [InlineData("trust-index-after-loss", PromiseChecker.Name)]
     [InlineData("trim-during-restore", TableChecker.Copies)]
+    [Trait("Schedule", "Nightly")]
     public void Each_checker_catches_its_planted_bug(string bug, string checker) => MutantSearch.AssertCaught(
         $"{bug}/{nameof(TableChecker)}", bug, Simulations.Tables,
         report => report.Verdict.Findings.Any(finding => finding.Checker == checker));

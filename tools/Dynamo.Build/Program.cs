@@ -5,7 +5,7 @@ const string Usage = """
       ./build.sh test [--quick | --long | --all] [--filter EXPRESSION]
           Builds everything and runs the tests of every feature, except for those in tests/long-tests.txt.
           --all adds the analyzers and the long tests: packaging, upgrades, planted bugs and large batches of seeds.
-          --long runs only what --all adds.
+          --long runs only what --all adds, without the nightly search for planted bugs.
           --quick leaves out slow tests too, such as those that start node processes or a browser.
           EXPRESSION is dotnet test's own, such as FullyQualifiedName~Ring. By default it also selects long tests.
           The console's tests are skipped if Chromium is not found (set CHROMIUM if it is not on the PATH).

@@ -9,7 +9,7 @@ internal enum TestScope
     /// <summary>Everything but the long tests.</summary>
     Default,
 
-    /// <summary>Exactly the tests that <see cref="Default"/> leaves out.</summary>
+    /// <summary>The tests that <see cref="Default"/> leaves out, except for those with Schedule=Nightly.</summary>
     Long,
 
     All,
@@ -68,6 +68,9 @@ internal sealed record TestOptions(string? Filter, TestScope Scope)
             terms.AddRange(names.Select(static name => $"FullyQualifiedName!~.{name}"));
         if (Scope == TestScope.Long && !longTests.HasAllOf(project))
             terms.Add($"({string.Join('|', names.Select(static name => $"FullyQualifiedName~.{name}"))})");
+
+        // After a change to the protocol, the search for a planted bug's seed can take thousands of runs.
+        if (Scope == TestScope.Long) terms.Add("Schedule!=Nightly");
         return terms.Count == 0 ? null : string.Join('&', terms);
     }
 }

@@ -11,10 +11,13 @@ internal static class TestVerb
     // These use virtual time, so they can run at low priority alongside all others.
     private static readonly string[] Background = ["Dynamo.Simulation.Tests", "Dynamo.Core.Tests"];
 
+    // The upgrade tests saturate two cores with real nodes, so no other real-time test runs beside them.
+    private static readonly string[] Exclusive = ["Dynamo.Packages.Tests"];
+
     // Longest first, so that no project runs alone at the end. Unlisted projects follow.
     private static readonly string[] Order =
     [
-        "Dynamo.Node.Tests", "Dynamo.Packages.Tests", "Dynamo.Http.Tests", "Dynamo.Storage.Tests", "Dynamo.Cli.Tests",
+        "Dynamo.Node.Tests", "Dynamo.Http.Tests", "Dynamo.Storage.Tests", "Dynamo.Cli.Tests",
         "Dynamo.Embedded.Tests", "Dynamo.Client.Tests", "Dynamo.Actors.Tests",
     ];
 
@@ -51,10 +54,13 @@ internal static class TestVerb
     {
         using var progress = new TestProgress(tests.Count);
         var background = new ConcurrentQueue<Project>(Take(Background, tests));
+        var exclusive = new ConcurrentQueue<Project>(Take(Exclusive, tests));
         var foreground = new ConcurrentQueue<Project>([.. Take(Order, tests), .. tests]);
+        var simulations = StartWorker([background], ProcessPriorityClass.BelowNormal);
+        Drain(exclusive, null);
         Task.WaitAll(
         [
-            StartWorker([background], ProcessPriorityClass.BelowNormal),
+            simulations,
             .. Enumerable.Range(0, ParallelProjects).Select(_ => StartWorker([foreground, background], null)),
         ]);
 

@@ -6,9 +6,9 @@ namespace Dynamo.Core;
 /// <remarks>
 /// While it may activate a higher level, a node queries all others in every gossip round. Only recent announcements
 /// count, because a node may have been downgraded, and only those with the same history. In an existing cluster, levels
-/// above <see cref="FormatLevel.LastAutomatic"/> wait for an <see cref="UpgradeFinalization"/>. Activation is permanent,
-/// and a joining node is then admitted only if it supports the level. Messages may use a level as soon as it is known to
-/// be active, but stored data must wait until the level is durable. A node that has lost its state queries it first.
+/// above <see cref="FormatLevel.LastAutomatic"/> wait for an <see cref="UpgradeFinalization"/>. Activation is
+/// permanent, and a joining node is then admitted only if it supports the level. Messages may use a level as soon as it
+/// is known to be active, but stored data must wait until it is durable. A node that has lost its state queries it.
 /// </remarks>
 internal sealed class LevelNegotiation
 {

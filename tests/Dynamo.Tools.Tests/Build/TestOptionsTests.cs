@@ -10,10 +10,10 @@ public class TestOptionsTests
     [InlineData("None", "Speed!=Slow", "--quick")]
     [InlineData("None", "(a|b)&Speed!=Slow", "--filter", "a|b", "--quick")]
     [InlineData("Some", "FullyQualifiedName!~.A&FullyQualifiedName!~.B.c")]
-    [InlineData("Some", "(FullyQualifiedName~.A|FullyQualifiedName~.B.c)", "--long")]
+    [InlineData("Some", "(FullyQualifiedName~.A|FullyQualifiedName~.B.c)&Schedule!=Nightly", "--long")]
     [InlineData("Some", "(Name=a)", "--filter=Name=a")]
     [InlineData("Some", null, "--all")]
-    [InlineData("Whole", null, "--long")]
+    [InlineData("Whole", "Schedule!=Nightly", "--long")]
     public void The_scope_and_the_filter_are_combined(string project, string? expression, params string[] args) =>
         Assert.Equal(expression, TestOptions.Parse(args)!.ExpressionFor($"Dynamo.{project}.Tests", Listed));
 
