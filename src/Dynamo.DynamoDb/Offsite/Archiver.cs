@@ -6,6 +6,9 @@ internal sealed class Archiver(DynamoDbService service)
     // A restore can skip changes of its own round. So it takes one round without any, and another to make that a point.
     private const int EmptyRoundsBeforeSkipping = 2, MaxSkippedRounds = 30;
 
+    // Each manifest repeats the differences from the snapshot, and only further rounds lead to a new snapshot.
+    private const int MaxRepeatedDifferences = 100;
+
     private OffsiteRound? _last;
     private int _emptyRounds;
 
@@ -41,6 +44,7 @@ internal sealed class Archiver(DynamoDbService service)
         if (state is not { Error: null, Damage: null, WantsBases: false, Commit: { Kind: PointKind.Complete } commit }
             || commit != state.Point || commit.Manifest() != _last!.Name || commit.Round < state.WantedRound)
             return false;
+        if (_last.Manifest.Changed.Count > MaxRepeatedDifferences) return false;
         var time = TableLog.TimeOf(await Offsite.ReadClock());
         if ((time - _last.Manifest.Time).Duration() >= MaxIdleTime(service)) return false;
 
