@@ -94,13 +94,15 @@ internal sealed class WarmUp(DynamoSystem node, BackupJob backups, NodeConfig co
         }
     }
 
+    private static SafetyRequest GroupsOnly => new() { ComparesBuckets = false };
+
     private async Task<bool> IsClusterDegraded() => !node.View.Everybody.All(node.View.IsReachable)
-        || (await node.Execute(new SafetyRequest()).ConfigureAwait(false) is SafetyReport report
+        || (await node.Execute(GroupsOnly).ConfigureAwait(false) is SafetyReport report
             && report.Problems.Any(static problem => problem.Kind == SafetyProblemKind.MajorityLost));
 
     // A node responds to the survey only once it has loaded every group.
     private async Task<bool> AreGroupsLoaded() =>
-        await node.Execute(new SafetyRequest()).ConfigureAwait(false) is SafetyReport report
+        await node.Execute(GroupsOnly).ConfigureAwait(false) is SafetyReport report
         && !report.Problems.Any(problem => problem.Kind == SafetyProblemKind.Unresponsive && problem.Node == node.Self);
 
     private async Task<bool> PutAndGet(Key key)

@@ -43,7 +43,7 @@ public sealed class JointStopTests
         await Task.WhenAll(
             Expect(1, "node5 has not reported", "safe-to-stop", "node1", "node4"),
             Expect(1, "node5 has not reported", "has-data", "node2", "node5"),
-            Expect(0, "It is safe", "safe-to-stop", "node2", "node5"));
+            Expect(0, "It is safe", "safe-to-stop", "node2", "node5", "--allow-downtime"));
 
         async Task Expect(int code, string message, params string[] args)
         {

@@ -5,18 +5,19 @@ namespace Dynamo.Simulation.Tests;
 /// <summary>Each fault of the drill on a calm cluster, with and without its planted bug.</summary>
 public sealed class HealthDrillTests
 {
-    // The seed selects the fault.
     [Theory]
-    [InlineData(6, "trust-new-owners")]
-    [InlineData(21, "count-damaged")]
-    [InlineData(18, "count-lagging")]
-    [InlineData(1, "count-lagging")]
-    [InlineData(9, "forget-gap")]
-    [InlineData(4, "conceal-full-disk")]
-    public void Reports_are_true_unless_a_bug_is_planted(ulong seed, string bug)
+    [InlineData(nameof(HealthDrill.Fault.RaisedNVal), "trust-new-owners")]
+    [InlineData(nameof(HealthDrill.Fault.LostHints), "count-differing")]
+    [InlineData(nameof(HealthDrill.Fault.SoleCopy), "spare-sole-copy")]
+    [InlineData(nameof(HealthDrill.Fault.Damage), "count-damaged")]
+    [InlineData(nameof(HealthDrill.Fault.Outage), "count-lagging")]
+    [InlineData(nameof(HealthDrill.Fault.LostJournals), "count-lagging")]
+    [InlineData(nameof(HealthDrill.Fault.UnrecordedGap), "forget-gap")]
+    [InlineData(nameof(HealthDrill.Fault.FullDisk), "conceal-full-disk")]
+    public void Reports_are_true_unless_a_bug_is_planted(string fault, string bug)
     {
-        Assert.Empty(Drill(seed, mutant: null).Findings);
-        var verdict = Drill(seed, Simulations.FindBug(bug)!.Make(new Prng(seed)));
+        Assert.Empty(Drill(Enum.Parse<HealthDrill.Fault>(fault), mutant: null).Findings);
+        var verdict = Drill(Enum.Parse<HealthDrill.Fault>(fault), Simulations.FindBug(bug)!.Make(new Prng(1)));
         Assert.Equal(SafetyAuditor.Name, Assert.Single(verdict.Findings).Checker);
     }
 
@@ -44,9 +45,9 @@ public sealed class HealthDrillTests
         Assert.Equal(hasBug, !journal.Verdict.IsClean);
     }
 
-    private static Verdict Drill(ulong seed, Mutant? mutant)
+    private static Verdict Drill(HealthDrill.Fault fault, Mutant? mutant)
     {
-        var environment = Simulations.Generate(seed, Simulations.FindProfile(Simulations.Tables)!, nodes: 3) with
+        var environment = Simulations.Generate(seed: 4, Simulations.FindProfile(Simulations.Tables)!, nodes: 3) with
         {
             Faults = [],
             Settings = NodeSettings.Standard,
@@ -58,7 +59,7 @@ public sealed class HealthDrillTests
 
         // A journal counts as incomplete just after its node has started.
         simulator.Run(30 * SimulatedTime.Second);
-        Assert.Null(new HealthDrill(simulator, verdict).Run());
+        Assert.Null(new HealthDrill(simulator, verdict).Run(fault));
         return verdict;
     }
 }

@@ -17,6 +17,7 @@ internal sealed class RefillList
     private Ring? _ring;
     private NValSet _nVals;
     private (bool IsUnfilled, ulong? Raise) _reason;
+    private NValRaise? _raise;
 
     /// <summary>A number that changes when the refill starts over, so that earlier exchanges prove nothing.</summary>
     public int Attempt { get; private set; }
@@ -27,6 +28,12 @@ internal sealed class RefillList
     /// <summary>Applies a new cluster view. Refilling waits for a restore, so its rows reach other owners.</summary>
     public void OnView(ClusterView view, bool isRestoring, Instant now)
     {
+        if (!isRestoring && IsFinishingEarlierRaise(view))
+        {
+            RetryAt = now;
+            return;
+        }
+
         if (isRestoring || view is not { SelfIndex: >= 0, Rings: { IsAsking: false, TakesPart: true } rings }
             || (rings.Raise is { } raise ? raise.Unaware.Any(view.IsReachable) : !rings.IsUnfilled))
         {
@@ -40,6 +47,7 @@ internal sealed class RefillList
         var reason = (rings.IsUnfilled, rings.Raise?.Id);
         if (ReferenceEquals(_ring, view.Ring) && _nVals == nVals && _reason == reason) return;
         (_ring, _nVals, _reason) = (view.Ring, nVals, reason);
+        _raise = rings.IsUnfilled ? null : rings.Raise;
         Attempt++;
         _filled.Clear();
         _pending.Clear();
@@ -73,4 +81,10 @@ internal sealed class RefillList
 
         if (isComplete) effects.Send(view.Self, new StoreFilled { Raise = _reason.Raise });
     }
+
+    // Later raises wait for the next attempt. If each started the refill over, frequent ones would let none finish.
+    private bool IsFinishingEarlierRaise(ClusterView view) =>
+        _raise is not null && ReferenceEquals(_ring, view.Ring) && _nVals == view.Buckets.NVals
+        && view.Rings is { IsUnfilled: false, TakesPart: true, Raise: { } latest }
+        && latest.NamesUpTo(_raise.Id).Any() && !_raise.Unaware.Intersect(latest.Unaware).Any(view.IsReachable);
 }

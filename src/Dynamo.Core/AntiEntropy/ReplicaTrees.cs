@@ -56,6 +56,9 @@ public sealed partial class ReplicaTrees(
     private readonly SortedSet<Key> _corrupt = [];
     private ClusterView? _view;
 
+    // The trees from before a routine rebuild, which are kept up to date for safety surveys until it ends.
+    private Dictionary<int, MerkleTree>? _retired;
+
     // Caches the last bucket's tree, because consecutive keys usually share a bucket.
     private string? _lastBucket;
     private MerkleTree? _lastTree;
@@ -118,6 +121,8 @@ public sealed partial class ReplicaTrees(
     {
         // A corrupt row was never added to its tree.
         if (_corrupt.Count > 0 && _corrupt.Remove(key)) before = Record.Empty;
+        if (_retired?.GetValueOrDefault(TreeIdOf(key.Bucket)) is { } retired) retired.Change(key, before, after);
+        else _retired = null;
         if (_state == State.None || (_state == State.Building && (_cursor is null || key.CompareTo(_cursor) > 0))) return;
         TreeOf(key).Change(key, before, after);
     }
@@ -128,6 +133,7 @@ public sealed partial class ReplicaTrees(
         _state = State.None;
         _cursor = null;
         _lastBucket = null;
+        _retired = null;
         _trees.Clear();
         _treeIds.Clear();
     }
@@ -151,7 +157,9 @@ public sealed partial class ReplicaTrees(
     {
         _isRebuildQueued = _state == State.Building;
         if (_isRebuildQueued || _view is null) return;
+        var retired = _state == State.Ready ? new Dictionary<int, MerkleTree>(_trees) : null;
         Drop();
+        _retired = retired;
         if (_listings.Count == 0) _nextScan = now;
         _state = State.Building;
     }
@@ -199,11 +207,16 @@ public sealed partial class ReplicaTrees(
         }
     }
 
-    private TreeGetReply GetHashes(TreeGet get, Instant now)
+    internal TreeGetReply GetHashes(TreeGet get, Instant now)
     {
         if (_view is null) return new TreeGetReply(get.Id, TreeStatus.Building, []);
         // Expire the trees only on a request for the root, which is the start of an exchange.
-        if (_state == State.Ready && get.Level == 0 && now >= _expiresAt) Drop();
+        if (_state == State.Ready && get.Level == 0 && now >= _expiresAt)
+        {
+            if (IsEmpty()) Drop();
+            else Renew(now);
+        }
+
         if (_state == State.None && _failedScans == MaxFailedScans)
         {
             if (_retryAt == Instant.Never) _retryAt = now + RetryAfterFailure;
@@ -216,11 +229,12 @@ public sealed partial class ReplicaTrees(
             _state = State.Building;
         }
 
-        if (_state == State.Building) return new TreeGetReply(get.Id, TreeStatus.Building, []);
+        var trees = _state != State.Building ? _trees : BucketSurvey.IsQuery(get) ? _retired : null;
+        if (trees is null) return new TreeGetReply(get.Id, TreeStatus.Building, []);
         var hashes = ImmutableArray.CreateBuilder<ulong>(get.Nodes.Length * MerkleTree.FanOut);
         var n = get.NVal % LinkedOffset;
-        var tree = _trees.GetValueOrDefault(n);
-        var localOnly = get.NVal < LinkedOffset ? _trees.GetValueOrDefault(n + LocalOnlyOffset) : null;
+        var tree = trees.GetValueOrDefault(n);
+        var localOnly = get.NVal < LinkedOffset ? trees.GetValueOrDefault(n + LocalOnlyOffset) : null;
         var nodes = get.Level < MerkleTree.Levels ? MerkleTree.NodesAt(get.Level) : 0;
         foreach (var node in get.Nodes)
         {
@@ -289,6 +303,7 @@ public sealed partial class ReplicaTrees(
     private void CompleteBuild(Instant now)
     {
         _state = State.Ready;
+        _retired = null;
         _failedScans = 0;
         // A random first delay staggers the partitions.
         _expiresAt = now + (settings.TreeExpiry * (_expiresAt == Instant.Never ? Jitter(now) : 1));

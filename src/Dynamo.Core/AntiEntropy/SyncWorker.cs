@@ -182,6 +182,9 @@ public sealed class SyncWorker : INodeMachine
                 _copies.OnMessage(from, message, now);
                 AdvanceCopies(now, effects);
                 return;
+            case TreeGet surveyed:
+                Compare(surveyed.Partition, now);
+                return;
             case SyncKeys keys:
                 _knownDifferences[keys.Pair] = keys.Keys;
                 return;

@@ -15,6 +15,7 @@ internal static class Upgrades
         (11, "A scrub schedule that survives restarts"),
         (11, "Keeping unaffected history after accept-loss, and naming a stalled merge"),
         (11, "Off-site backups with redundant metadata, checkpoints, partial restores and fewer requests"),
+        (11, "A refill after a raised n_val that survives restarts"),
         (11, "S3 prefixes that start with a slash"),
         (11, "Less polling by global tables"),
         (11, "A fallback to one replica that does not repeat the .NET client's put"),

@@ -154,6 +154,7 @@ internal sealed class ConsensusMachine : INodeMachine
     {
         if (!_node.Prefetcher!.IsFull(lane)) return false;
         _node.Effects.Observe(new Observation.Shed(ShedPlace.Store));
+        if (lane == ReadLane.Row) _groups.Lag.ShedVotes.Note();
         return true;
     }
 

@@ -568,6 +568,7 @@ public sealed class Coordinator : INodeMachine
         ForwardReply reply => reply.Id,
         ListPageReply reply => ListCoordinator.ParentRequestOf(reply.Id),
         GroupSurveyReply reply => ListCoordinator.ParentRequestOf(reply.Id),
+        TreeGetReply reply => ListCoordinator.ParentRequestOf(reply.Id),
         IndexPageReply reply => ListCoordinator.ParentRequestOf(reply.Id),
         OutlineGetReply reply => ListCoordinator.ParentRequestOf(reply.Id),
         _ => RequestId.None,

@@ -228,7 +228,7 @@ public sealed partial class Membership
     /// <summary>Starts or updates the refill for raised n_vals.</summary>
     internal void OnRaise(NValRaise raise, Effects effects)
     {
-        _fill.OnRaise(raise, effects);
+        _fill.OnRaise(raise, State.FormatLevel, effects);
         State = State with { Raise = raise };
     }
 
@@ -279,6 +279,9 @@ public sealed partial class Membership
                 return false;
             case StoreFilled filled when from == _self && filled.Raise == _fill.Raise?.Id:
                 return OnFilled(effects);
+            case StoreFilled { Raise: { } id } when from == _self && _fill.Raise is { } later:
+                OnRaise(later with { Names = later.Names.RemoveRange(later.NamesUpTo(id)) }, effects);
+                return true;
             case ConsistentRowsImported when from == _self:
                 _voter.OnImported();
                 return false;

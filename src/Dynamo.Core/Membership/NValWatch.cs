@@ -3,9 +3,6 @@ using System.Collections.Immutable;
 namespace Dynamo.Core;
 
 /// <summary>Notices a raised n_val, and has every peer confirm it before the refill begins.</summary>
-/// <remarks>
-/// Only the mark of <see cref="StoreFill"/> is stored, so a node that restarts meanwhile compares all its replicas.
-/// </remarks>
 internal sealed class NValWatch(Membership membership, Gossip gossip, NodeSettings settings)
 {
     // It keeps the ids apart from those of the PropertyRequests.
@@ -15,7 +12,7 @@ internal sealed class NValWatch(Membership membership, Gossip gossip, NodeSettin
     private const int MaxEntries = 500;
 
     private PropertyTable _known = gossip.Buckets;
-    private ulong _raises;
+    private ulong _lastId = membership.State.Raise?.Id ?? 0;
     private Instant _repeatAt;
 
     /// <summary>Marks the store if an n_val has risen. The new properties must be written afterwards.</summary>
@@ -28,13 +25,14 @@ internal sealed class NValWatch(Membership membership, Gossip gossip, NodeSettin
         if (!rings.Settled.HasMember(membership.Self)) return;
         var raised = (after.TreeChangesSince(before) ?? after.Entries.Keys).Where(IsRaised).ToList();
         if (raised.Count == 0) return;
-        var names = rings.Raise?.Names ?? ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
         var from = Math.Min(rings.Raise?.From ?? int.MaxValue, raised.Min(name => before.PropertiesOf(name).NVal));
         var peers = rings.SpokenLevel < PropertySync.Level ? [] : membership.Peers.Except(rings.Newcomers);
 
         // The timestamp tells a late response from before a restart.
-        var id = IdBit | ((raised.Max(name => after.Entries[name].Lamport) & uint.MaxValue) << 24) | ++_raises;
-        membership.OnRaise(new NValRaise(id, names.Union(raised), from, [.. peers]), effects);
+        var stamp = IdBit | ((raised.Max(name => after.Entries[name].Lamport) & uint.MaxValue) << 24);
+        var id = _lastId = Math.Max(_lastId, stamp) + 1;
+        var names = (rings.Raise?.Names ?? NValRaise.NoNames).SetItems(raised.Select(n => KeyValuePair.Create(n, id)));
+        membership.OnRaise(new NValRaise(id, names, from, [.. peers]), effects);
         Ask(effects);
 
         bool IsRaised(string name) => !TypedBucket.IsActivation(name)
@@ -61,9 +59,12 @@ internal sealed class NValWatch(Membership membership, Gossip gossip, NodeSettin
     private void Ask(Effects effects)
     {
         if (membership.State.Raise is not { Unaware.IsEmpty: false } raise) return;
-        var entries = raise.Names.OrderByDescending(name => gossip.Properties[name].Lamport).Take(MaxEntries)
+
+        // A crash may have come between the writes of the raise and of the properties.
+        var entries = raise.Names.Keys.Where(gossip.Properties.ContainsKey)
+            .OrderByDescending(name => gossip.Properties[name].Lamport).Take(MaxEntries)
             .ToImmutableSortedDictionary(static name => name, name => gossip.Properties[name], StringComparer.Ordinal);
         foreach (var peer in raise.Unaware.Intersect(membership.Peers))
-            effects.Send(peer, new PropertySync(new RequestId(raise.Id), raise.Names[0], entries));
+            effects.Send(peer, new PropertySync(new RequestId(raise.Id), raise.Names.Keys.First(), entries));
     }
 }

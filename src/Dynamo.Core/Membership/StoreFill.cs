@@ -5,30 +5,37 @@ namespace Dynamo.Core;
 /// A store that starts empty is marked "unfilled" before any other write. It is "filled" after an anti-entropy exchange
 /// with every other owner or, on a joining node, when all transfers are complete. A store without the mark counts as
 /// unfilled even if it has rows: an earlier release may have started it empty, or it is a restored backup.
+/// A raised n_val is stored in place of the mark. Version 0.8.0 would take that for an empty store.
 /// </remarks>
 internal sealed class StoreFill(INodeStore store, MembershipWrites writes)
 {
     private static readonly byte[] UnfilledMark = [1];
     private readonly RetriedWrite _write = new(writes);
+    private bool _storesRaise = StoredRaise(store) is not null;
 
-    public bool IsUnfilled { get; private set; } = Membership.IsUnfilled(store);
+    public bool IsUnfilled { get; private set; } = Membership.IsUnfilled(store) && StoredRaise(store) is null;
 
     /// <inheritdoc cref="RingState.Raise"/>
-    public NValRaise? Raise { get; private set; }
+    public NValRaise? Raise { get; private set; } = StoredRaise(store);
 
-    private bool IsMarked => IsUnfilled || Raise is not null;
+    private bool IsMarked => IsUnfilled || (_storesRaise && Raise is not null);
 
     /// <summary>Returns the store change that records the state.</summary>
     public static StoreChange.PutCell Change(bool isUnfilled) =>
         new(Membership.UnfilledMetadataName, isUnfilled ? UnfilledMark : ReadOnlyMemory<byte>.Empty);
 
-    public void Persist(Effects effects) => _write.Start(Change(IsMarked), effects);
+    public void Persist(Effects effects) => _write.Start(
+        !IsUnfilled && _storesRaise && Raise is not null
+            ? new StoreChange.PutCell(Membership.UnfilledMetadataName, Raise.Encode())
+            : Change(IsUnfilled),
+        effects);
 
-    public void OnRaise(NValRaise raise, Effects effects)
+    public void OnRaise(NValRaise raise, int level, Effects effects)
     {
-        var wasMarked = IsMarked;
+        var isNew = Raise?.Id != raise.Id;
         Raise = raise;
-        if (!wasMarked) Persist(effects);
+        _storesRaise |= level >= NValRaise.Level;
+        if (isNew && _storesRaise && !IsUnfilled) Persist(effects);
     }
 
     /// <summary>Marks a store that was rolled back, and so lacks the writes since its copy was taken.</summary>
@@ -55,4 +62,7 @@ internal sealed class StoreFill(INodeStore store, MembershipWrites writes)
     {
         if (_write.IsDue && (IsMarked || knowsLevel)) Persist(effects);
     }
+
+    private static NValRaise? StoredRaise(INodeStore store) =>
+        NValRaise.Decode(store.Cell(Membership.UnfilledMetadataName).GetValueOrDefault().Span);
 }

@@ -118,6 +118,9 @@ internal static class MessageTable
         RemoteStatusChanged => new(NodeLocal, 0, To.Membership),
 
         // Anti-entropy and dot leases.
+        TreeGet { Nodes.IsDefaultOrEmpty: true } m when (m.Id.Value & InFlightSafetySurvey.IdBit) != 0 =>
+            new(Tag.TreeGet, 0, To.Sync),
+        TreeGetReply m when (m.Id.Value & InFlightSafetySurvey.IdBit) != 0 => new(Tag.TreeGetReply, 0, To.Coordinator),
         TreeGet m => new(Tag.TreeGet, 0, To.Replica, CrossesLinks, m.Partition),
         TreeGetReply => new(Tag.TreeGetReply, 0, To.Sync, CrossesLinks),
         LeafGet m => new(Tag.LeafGet, 0, To.Replica, CrossesLinks, m.Partition),

@@ -186,7 +186,7 @@ internal sealed class PageReader(NodeId self, INodeStore store, NodeSettings set
         {
             case IndexPage page:
                 var rows = groups.Check(page, IndexReader.Respond(store, page));
-                effects.Send(from, IsUnaffected(page.Range.Bucket) ? rows with { IsUnfilled = false } : rows);
+                effects.Send(from, rows with { IsUnfilled = IsRaised(page.Range.Bucket) ?? rows.IsUnfilled });
                 break;
             case OutlineGet get:
                 effects.Send(from, groups.Check(get, IndexReader.Respond(store, get)));
@@ -197,7 +197,7 @@ internal sealed class PageReader(NodeId self, INodeStore store, NodeSettings set
             default:
                 var list = (ListPage)message;
                 var listed = groups.Complete(list, KeyLister.Answer(store, list, settings.ListPageKeys));
-                if (IsUnaffected(list.Bucket)) listed = listed with { IsUnfilled = false };
+                if (IsRaised(list.Bucket) is { } isRaised) listed = listed with { IsUnfilled = isRaised };
                 if (HintSurvey.IsSurvey(list) && !listed.Failed)
                 {
                     var markers = MemberCondition.MarkersOf(store, LatestView(), KnowsDamage());
@@ -221,7 +221,8 @@ internal sealed class PageReader(NodeId self, INodeStore store, NodeSettings set
         // There are no timers.
     }
 
-    // The store's mark does not distinguish a raised n_val, which concerns only some buckets, from an empty store.
-    private bool IsUnaffected(string? bucket) => bucket is not null && !TypedBucket.IsType(bucket)
-        && LatestView()?.Rings is { IsUnfilled: false, Raise: { } raise } && !raise.Covers(bucket);
+    // A raised n_val concerns only some buckets. Without one, the store's mark decides.
+    private bool? IsRaised(string? bucket) => LatestView()?.Rings is { IsUnfilled: false, Raise: { } raise }
+        ? bucket is null || TypedBucket.IsType(bucket) || raise.Covers(bucket)
+        : null;
 }

@@ -76,6 +76,8 @@ internal sealed class PendingWrites(ReplicaContext node, ReplicaGeneration gener
         if (Take(id) is not { } pending) return false;
         if (pending.IsUnleased) Unleased--;
         if (result.Ok) OnDurable(pending, effects);
+        else if (pending.Response is TreeGetReply hashes)
+            effects.Send(pending.To, new TreeGetReply(hashes.Id, TreeStatus.Busy, []));
         // A reaper, a copy or a restoring node is not sent failures, because it retries until it gets a response.
         else if (pending.Response is { } response and not (ReapReply or ReapedReply or CopyGetReply or CopyPutReply))
             effects.Send(pending.To, ReplicaFailures.InsteadOf(response, result.Error!));

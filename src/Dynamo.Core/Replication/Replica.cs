@@ -166,6 +166,10 @@ public sealed class Replica : INodeMachine
             case VersionAsk ask:
                 _writer.OnVersionAsk(from, ask, now, effects);
                 break;
+            case TreeGet get when BucketSurvey.IsQuery(get) && !_writes.AreAllComplete:
+                // The trees include queued writes, which must not count as copies yet.
+                _writes.Enqueue([], new PendingWrite(from, _rows.Trees.GetHashes(get, now)), effects);
+                break;
             case TreeGet or LeafGet or TreeDoubt:
                 _rows.Trees.OnMessage(from, message, now, effects);
                 break;

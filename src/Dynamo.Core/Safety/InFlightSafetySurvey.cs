@@ -5,15 +5,15 @@ namespace Dynamo.Core;
 /// <summary>Executes a <see cref="SafetyRequest"/>, by sending each member one request after another.</summary>
 /// <remarks>
 /// <code>
-///   Stores --> Groups (--some look lost--> Confirming) --> Lag --> (Groups, for each page of each type) --> Done
+///   Stores --> Groups (--some look lost--> Confirming) --> Lag --> (Groups, for each page) --> Buckets --> Done
 /// </code>
-/// Nothing is cached, so a report is never older than its request. The messages are those of listings and of loss
-/// recovery, which nodes at protocol level 6 understand, so the survey also works during a rolling upgrade.
+/// Nothing is cached, so a report is never older than its request. The messages are those of listings, anti-entropy
+/// and loss recovery, which nodes at protocol level 6 understand, so the survey also works during a rolling upgrade.
 /// </remarks>
 internal sealed class InFlightSafetySurvey(CoordinatingNode node, RequestOrigin origin, SafetyRequest request)
     : InFlightRequest(node, origin, "safety", timeout: null)
 {
-    /// <summary>The bit in the id of a <see cref="GroupSurvey"/> that routes the response to the coordinator.</summary>
+    /// <summary>The bit in the id of a query for groups or hashes that routes the response to the coordinator.</summary>
     public const ulong IdBit = 1UL << 62;
 
     // With this bit too, a voter that is behind reports itself as syncing. Releases up to 0.8.0 ignore it.
@@ -30,6 +30,7 @@ internal sealed class InFlightSafetySurvey(CoordinatingNode node, RequestOrigin 
     private readonly Dictionary<int, int> _lostIn = [];
     private ImmutableArray<NodeId> _members;
     private SafetyAssessment _assessment = null!;
+    private BucketSurvey? _buckets;
     private Phase _phase;
     private Message? _query;
     private RequestId _queryId;
@@ -38,7 +39,7 @@ internal sealed class InFlightSafetySurvey(CoordinatingNode node, RequestOrigin 
     private Instant _retryAt = Instant.Never;
     private Outcome? _outcome;
 
-    private enum Phase { NotStarted, Stores, Groups, Confirming, Lag, Done }
+    private enum Phase { NotStarted, Stores, Groups, Confirming, Lag, Buckets, Done }
 
     protected override Instant NextDeadline => Instant.Min(_retryAt, RequestDeadline);
 
@@ -68,23 +69,24 @@ internal sealed class InFlightSafetySurvey(CoordinatingNode node, RequestOrigin 
     public override void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
         if (_phase == Phase.Done) return;
+        if (message is TreeGetReply hashes) _buckets?.OnReply(from, hashes, now, effects);
         if (message is ListPageReply store && store.Id == _queryId && _awaited.Remove(from))
             _assessment.AddStore(from, store);
-        if (message is GroupSurveyReply groups && groups.Id == _queryId && _phase != Phase.Stores
+        if (message is GroupSurveyReply groups && groups.Id == _queryId && _phase is > Phase.Stores and < Phase.Buckets
             && groups.Reports.Length == PageLength && _awaited.Remove(from))
             (_phase == Phase.Lag ? _lagReplies : _replies).Add(from, groups);
     }
 
     public override void OnTime(Instant now, Effects effects)
     {
-        if (_phase is Phase.NotStarted or Phase.Done) return;
+        if (_phase is Phase.NotStarted or Phase.Buckets or Phase.Done) return;
         if (now >= RequestDeadline) Finish(new NotReady($"{Node.Self} could not survey the members in time. Try again."));
         else if (now >= _retryAt) Send(now, effects);
     }
 
     public override Outcome? Advance(Instant now, Effects effects)
     {
-        while (_phase is not (Phase.NotStarted or Phase.Done) && _awaited.Count == 0)
+        while (_phase is not (Phase.NotStarted or Phase.Buckets or Phase.Done) && _awaited.Count == 0)
         {
             if (_phase is Phase.Groups or Phase.Confirming)
             {
@@ -94,10 +96,23 @@ internal sealed class InFlightSafetySurvey(CoordinatingNode node, RequestOrigin 
 
             if (_phase != Phase.Stores) AssessPage();
             if (_pages.Count > 0) Ask(Phase.Groups, now, effects);
+            else if (request.ComparesBuckets) _phase = Phase.Buckets;
             else Finish(_assessment.Finish(Node.View!));
         }
 
+        if (_phase == Phase.Buckets) CompareBuckets(now, effects);
         return _outcome;
+    }
+
+    private void CompareBuckets(Instant now, Effects effects)
+    {
+        _buckets ??= new BucketSurvey(
+            _assessment, Node.Settings.ReplicaTimeout,
+            () => new RequestId(ListCoordinator.SubqueryIdOf(Origin.Id, ++_queryCount).Value | IdBit));
+        if (now >= RequestDeadline) _buckets.Abandon(effects);
+        else _buckets.Advance(now, effects);
+        _retryAt = _buckets.Deadline;
+        if (_buckets.IsDone) Finish(_assessment.Finish(Node.View!));
     }
 
     private void Ask(Phase phase, Instant now, Effects effects)

@@ -17,6 +17,7 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
     private readonly Ring _ring = GroupConfiguration.TargetRingOf(view).Ring;
     private readonly SortedSet<NodeId> _refilling = [], _withHints = [], _unconfirmed = [], _withoutContacts = [];
     private readonly SortedSet<NodeId> _damaged = [], _notServing = [];
+    private readonly SortedSet<NodeId> _differing = [], _uncompared = [], _soleHolders = [];
     private readonly List<(NodeId Observer, NodeId Peer)> _disconnected = [];
 
     // The former members on which lost groups depend.
@@ -33,12 +34,33 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
     /// <summary>Adds a member's response to the <see cref="HintSurvey"/>.</summary>
     public void AddStore(NodeId node, ListPageReply reply)
     {
-        if (reply.Failed || !HintSurvey.TryRead(reply, _withHints)) Unknown.Add(node);
+        SortedSet<NodeId> hinted = [];
+        if (reply.Failed || !HintSurvey.TryRead(reply, hinted)) Unknown.Add(node);
+        _withHints.UnionWith(hinted);
+        if (hinted.Count > 0) _soleHolders.Add(node);
         if (reply.IsUnfilled) _refilling.Add(node);
         if (MemberCondition.IsDamaged(reply)) _damaged.Add(node);
         if (!MemberCondition.IsServing(reply) && node != view.Self) _notServing.Add(node);
         _disconnected.AddRange(MemberCondition.UnreachablePeers(reply).Select(peer => (node, peer)));
         if (HintSurvey.LacksContacts(reply)) _withoutContacts.Add(node);
+    }
+
+    /// <summary>Returns the comparisons of ordinary buckets: none while a ring change blocks every node.</summary>
+    public IEnumerable<TreeComparison> PlanComparisons() =>
+        from nVal in view.Buckets.NVals.Values
+        where view.Rings?.Next is null && Math.Min(nVal, _ring.Nodes.Length) > 1
+        from index in Enumerable.Range(0, _ring.PartitionCount)
+        let partition = new PartitionId(index)
+        select new TreeComparison(
+            partition, nVal, _ring.PreferenceList(partition, nVal).RemoveAll(Unknown.Contains), IsSuspect);
+
+    public void AddComparison(TreeComparison comparison)
+    {
+        _differing.UnionWith(comparison.Differing);
+        _uncompared.UnionWith(comparison.Unread);
+
+        // No wait would recover a partition that damage has made unreadable.
+        _soleHolders.UnionWith(comparison.SoleHolders.Except(comparison.Failed.Where(_damaged.Contains)));
     }
 
     /// <summary>Adds a group. <paramref name="isLost"/> means that two successive surveys found it lost.</summary>
@@ -94,6 +116,7 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
         {
             UncheckedFounder = isUnchecked ? founder : default,
             Outages = [.. _outages],
+            SoleHolders = [.. _soleHolders.Union(Unknown)],
         };
     }
 
@@ -115,9 +138,13 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
     {
         Kind.NoMajority => _shared.InUnavailableGroups,
         Kind.Unresponsive or Kind.Refilling or Kind.HintsPending or Kind.GroupsMissing or Kind.Damaged
-            or Kind.NotServing or Kind.CatchingUp => _shared.NeededWithout(problem.Node),
+            or Kind.NotServing or Kind.CatchingUp or Kind.ReplicasDiffer or Kind.NotCompared =>
+            _shared.NeededWithout(problem.Node),
         _ => null,
     };
+
+    private bool IsSuspect(NodeId node) =>
+        _refilling.Contains(node) || _withHints.Contains(node) || _damaged.Contains(node) || _notServing.Contains(node);
 
     private void Count(Kind kind, ConsistentType type, NodeId node = default) =>
         _groupCounts[(kind, type.Name, node)] = _groupCounts.GetValueOrDefault((kind, type.Name, node)) + 1;
@@ -139,6 +166,12 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
                 yield return Of(Kind.NotServing, "is not accepting requests.", "See 'dynamo status'.");
             if (_refilling.Contains(node)) yield return Of(Kind.Refilling, "is refilling from the other replicas.", Wait);
             if (_withHints.Contains(node)) yield return Of(Kind.HintsPending, "has yet to receive hints.", Wait);
+            if (_differing.Contains(node))
+                yield return Of(
+                    Kind.ReplicasDiffer, "may lack writes to buckets that other replicas have.",
+                    "Wait for anti-entropy, or run 'dynamo repair'.");
+            if (_uncompared.Contains(node))
+                yield return Of(Kind.NotCompared, "has not reported its Merkle trees, and may be building them.", Wait);
             if (_withoutContacts.Contains(node))
                 yield return Of(
                     Kind.NoContacts, "is the only initial member, and would start a new cluster if it lost its disk.",
@@ -203,7 +236,7 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
         else if (current.Rings?.NotServingError is { } error)
             yield return new(Kind.Unresponsive, error.Message, "See 'dynamo status'.") { Node = view.Self };
 
-        if (current.Rings is { Next: not null } or { Leaving.IsEmpty: false })
+        if (view.Rings?.Next is not null || current.Rings is { Next: not null } or { Leaving.IsEmpty: false })
             yield return new(Kind.RingChanging, "A membership change is in progress.", ChangeAdvice);
 
         const string remedy = "Add replicas, or accept downtime with --allow-downtime and keep the node's disk.";

@@ -9,6 +9,9 @@ internal sealed record SafetyRequest : ClientRequest
 {
     /// <summary>Members to treat as permanently lost, to preview their removal.</summary>
     public ImmutableArray<NodeId> AssumedDead { get; init; } = [];
+
+    /// <summary>Whether to compare the replicas of ordinary buckets, which a decision to stop a node needs.</summary>
+    public bool ComparesBuckets { get; init; } = true;
 }
 
 /// <summary>The definition of "this node has its data" and "it is safe to stop a node", for one survey.</summary>
@@ -31,6 +34,9 @@ internal sealed record SafetyReport(
     /// <summary>The groups that cannot serve requests.</summary>
     public ImmutableArray<GroupOutage> Outages { get; init; } = [];
 
+    /// <summary>The members whose writes to ordinary buckets are not all known to be on another member.</summary>
+    public ImmutableArray<NodeId> SoleHolders { get; init; } = [];
+
     public override bool IsSuccess => true;
 
     public override string Sentence =>
@@ -44,18 +50,25 @@ internal sealed record SafetyReport(
 
     /// <summary>Returns the reasons not to stop a node or replace its disk; none if that is safe.</summary>
     /// <param name="node">
-    /// The node, or none for any one node. Its own data is irrelevant, because the others must manage without it.
+    /// The node, or none for any one node. What it lacks is irrelevant, because the others must manage without it.
     /// </param>
     /// <param name="allowDowntime">
     /// Whether the node keeps its disk, and data that has too few replicas to ever spare a node may be unavailable.
     /// </param>
-    public IEnumerable<SafetyProblem> ObstaclesToStop(NodeId node = default, bool allowDowntime = false) =>
-        !node.IsNone && node == Outsider ? [] : Problems.Where(problem => problem.Kind switch
+    public IEnumerable<SafetyProblem> ObstaclesToStop(NodeId node = default, bool allowDowntime = false)
+    {
+        if (!node.IsNone && node == Outsider) return [];
+        var obstacles = Problems.Where(problem => problem.Kind switch
         {
             SafetyProblemKind.NoRedundancy => !allowDowntime,
             SafetyProblemKind.NoContacts => !allowDowntime && (node.IsNone || problem.Node == node),
             _ => node.IsNone || (problem.Node != node && problem.Blocks?.Contains(node) != false),
         });
+        return allowDowntime || !SoleHolders.Contains(node) ? obstacles : obstacles.DefaultIfEmpty(new(
+            SafetyProblemKind.NoRedundancy,
+            $"{node} may have the only copy of some writes to buckets, such as those with w=1.",
+            "Wait, and start any node that is down. Use --allow-downtime if it keeps its disk, or has lost it."));
+    }
 }
 
 /// <summary>A finding of a <see cref="SafetyReport"/>.</summary>
@@ -84,7 +97,8 @@ internal sealed record SafetyProblem(SafetyProblemKind Kind, string Message, str
         SafetyProblemKind.MajorityLost or SafetyProblemKind.NoMajority or SafetyProblemKind.Damaged
             or SafetyProblemKind.NotServing or SafetyProblemKind.NoContacts or SafetyProblemKind.UnmergedRows =>
             HealthSeverity.Error,
-        SafetyProblemKind.Unverified or SafetyProblemKind.Unresponsive => HealthSeverity.Unknown,
+        SafetyProblemKind.Unverified or SafetyProblemKind.Unresponsive or SafetyProblemKind.NotCompared =>
+            HealthSeverity.Unknown,
         SafetyProblemKind.RingChanging or SafetyProblemKind.NoRedundancy => HealthSeverity.Note,
         _ => HealthSeverity.Warning,
     };
@@ -134,6 +148,12 @@ internal enum SafetyProblemKind
 
     /// <summary>Other members hold hints for a member.</summary>
     HintsPending,
+
+    /// <summary>A member's replicas of ordinary buckets differ from others by more than writes in flight.</summary>
+    ReplicasDiffer,
+
+    /// <summary>A member's Merkle trees are not available.</summary>
+    NotCompared,
 
     /// <summary>A membership change is in progress.</summary>
     RingChanging,

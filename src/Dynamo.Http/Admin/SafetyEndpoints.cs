@@ -67,6 +67,7 @@ internal static class SafetyEndpoints
         if (plan is null || plan.Before.ConsistentTypes.IsEmpty) return [];
         var request = new SafetyRequest
         {
+            ComparesBuckets = false,
             AssumedDead = [.. plan.Changes.Select(static change => change.DeadNode).Where(static dead => !dead.IsNone)],
         };
         if (request.AssumedDead.IsEmpty) return [];

@@ -24,7 +24,8 @@ internal sealed class HealthDrill(Simulator simulator, Verdict verdict)
     private bool _isConsistent;
     private string _response = "no response";
 
-    private enum Fault { RaisedNVal, Damage, Outage, LostJournals, UnrecordedGap, FullDisk }
+    /// <summary>The faults. Those after <see cref="Outage"/> need a consistent type.</summary>
+    public enum Fault { RaisedNVal, LostHints, SoleCopy, Damage, Outage, LostJournals, UnrecordedGap, FullDisk }
 
     private SimulatedNode Subject => _owners[^1];
 
@@ -32,9 +33,14 @@ internal sealed class HealthDrill(Simulator simulator, Verdict verdict)
     public string? Run()
     {
         if (!_random.Chance(ShareOfRuns) || simulator.Members.Count() is < NVal or > MaxMembers) return null;
+        return Run((Fault)_random.Below(1 + (int)(simulator.Invariants is null ? Fault.Outage : Fault.FullDisk)));
+    }
+
+    /// <summary>Runs the drill with a given fault. Returns the liveness violation, or null.</summary>
+    public string? Run(Fault fault)
+    {
         var hasType = simulator.Invariants is not null;
-        var fault = (Fault)_random.Below(1 + (int)(hasType ? Fault.FullDisk : Fault.Outage));
-        _isConsistent = hasType && fault != Fault.RaisedNVal;
+        _isConsistent = hasType && fault >= Fault.Damage;
         do _partition = new PartitionId(_random.Below(simulator.Ring.PartitionCount));
         while (hasType && _partition == simulator.Ring.PartitionOf(TableType.CatalogKey(Bucket)));
         _owners = [.. simulator.Ring.PreferenceList(_partition, NVal).Select(simulator.NodeOf)];
@@ -55,6 +61,24 @@ internal sealed class HealthDrill(Simulator simulator, Verdict verdict)
             case Fault.RaisedNVal:
                 // A read repairs its key, so the others are left to the refill.
                 return SetNVal(1) && WriteKeys(8) && SetNVal(NVal) && ReadKeys(_keys[..4]);
+            case Fault.LostHints:
+                if (!WriteWithoutHints([Subject])) return false;
+
+                // The voters catch up meanwhile, so that no other finding covers for this one.
+                simulator.Run(15 * Second);
+                return AwaitContact();
+            case Fault.SoleCopy:
+                if (!WriteWithoutHints(_owners[1..])) return false;
+                simulator.Kill(_owners[0]);
+                simulator.Run(20 * Second);
+                var isSurveyed = Insist(new SafetyRequest(), () => Subject, outcome =>
+                {
+                    if (outcome is SafetyReport report && !report.ObstaclesToStop(_owners[0].Name).Any())
+                        Violate($"{_owners[0].Name} was called safe to stop, although it has the only copy of a write");
+                    return outcome is SafetyReport;
+                });
+                simulator.Start(_owners[0]);
+                return isSurveyed && AwaitContact();
             case Fault.Damage:
                 Subject.Disk.IsDamaged = true;
                 return WriteKeys(8);
@@ -79,6 +103,25 @@ internal sealed class HealthDrill(Simulator simulator, Verdict verdict)
         return true;
     }
 
+    // Neither the given owners nor any fallback get the writes, and the coordinator crashes before it stores hints.
+    private bool WriteWithoutHints(SimulatedNode[] missing)
+    {
+        var key = KeysOfPartition().First();
+        var others = simulator.Members.Except(_owners).Concat(missing).ToList();
+        others.ForEach(node => simulator.Network.Cut(_owners[0].Index, node.Index));
+        var quorum = QuorumSize.Of(NVal - missing.Length);
+        var put = new PutRequest(key, default, new Value { Body = "0"u8.ToArray() }, new() { W = quorum, DW = quorum });
+        var isWritten = Insist(put, () => _owners[0], static outcome => outcome is Stored);
+        _keys.Add(key);
+        Restart(_owners[0]);
+        others.ForEach(node => simulator.Network.Reconnect(_owners[0].Index, node.Index));
+        return isWritten;
+    }
+
+    // No survey can tell what a node lacks while the only holder is unreachable.
+    private bool AwaitContact() => simulator.Run(LivenessLimit, () => Array.TrueForAll(
+        _owners, node => node.Machine?.View is { } view && view.Everybody.All(view.IsReachable)));
+
     private void Restart(SimulatedNode node)
     {
         simulator.Kill(node);
@@ -95,14 +138,16 @@ internal sealed class HealthDrill(Simulator simulator, Verdict verdict)
     }
 
     // Long names soon fill a segment of a journal, which is the unit in which it is trimmed.
+    private IEnumerable<Key> KeysOfPartition() => Enumerable.Range(0, int.MaxValue)
+        .Select(i => _isConsistent
+            ? Key.OfSorted(simulator.Environment.ConsistentType, Bucket, $"{i}", new string('k', 450))
+            : Key.Of(Bucket, $"{i}"))
+        .Where(key => simulator.Ring.PartitionOf(key) == _partition);
+
     private bool WriteKeys(int count)
     {
-        var (ring, value) = (simulator.Ring, new Value { Body = "0"u8.ToArray() });
-        _keys.AddRange(Enumerable.Range(0, int.MaxValue)
-            .Select(i => _isConsistent
-                ? Key.OfSorted(simulator.Environment.ConsistentType, Bucket, $"{i}", new string('k', 450))
-                : Key.Of(Bucket, $"{i}"))
-            .Where(key => ring.PartitionOf(key) == _partition).Take(count));
+        var value = new Value { Body = "0"u8.ToArray() };
+        _keys.AddRange(KeysOfPartition().Take(count));
         var isWritten = _keys.TrueForAll(key => Insist(
             _isConsistent
                 ? new ConsistentWriteRequest(key, value, WriteCondition.None, new()) { MayWriteTables = true }

@@ -71,14 +71,7 @@ internal sealed class SafetyAuditor(Simulator simulator, Action<SimulatedNode, s
             where sibling is { IsTombstone: false, ExpiresAt: 0 }
                 && !copies[key.Key].Any(copy => copy.Name != node.Name && copy.Clock.Covers(sibling.Dot))
             let write = key.Operations.Find(operation => operation.Id == Operation.IdOf(sibling.Value))
-            where write is { IsAcknowledgedWrite: true } && IsTraceable(key, write, simulator.NodeOf(node.Name))
+            where write is { IsAcknowledgedWrite: true }
             select (node.Name, $"it had the only copy of {write}");
     }
-
-    // A write to an ordinary bucket can be left with one copy, of which no other node knows. Only an exchange finds it,
-    // which is why the manual asks for a repair before a disk is replaced.
-    private bool IsTraceable(KeyHistory key, Operation write, SimulatedNode holder) =>
-        key.KeepsWhat(write.DurableAt - 1, write.Began)
-        || (holder.Owns(key.Key) && simulator.Members.Any(owner => owner != holder && owner.Owns(key.Key)
-            && Membership.IsUnfilled(owner.Disk)));
 }

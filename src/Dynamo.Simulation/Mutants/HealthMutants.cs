@@ -12,6 +12,10 @@ internal static class HealthMutants
             static _ => new Overlook(SafetyProblemKind.Damaged)),
         new("count-hinted", "calm", "a replica counts although hints are waiting for it",
             static _ => new Overlook(SafetyProblemKind.HintsPending)),
+        new("count-differing", "calm", "a replica counts although it has missed a write that left no hint",
+            static _ => new Overlook(SafetyProblemKind.ReplicasDiffer)),
+        new("spare-sole-copy", "calm", "a node that is down is safe to stop, whatever it holds",
+            static _ => new SpareSoleCopy()),
         new("trust-new-owners", "calm", "the new owners after a raised n_val count before they have refilled",
             static _ => new TrustNewOwners()),
     ];
@@ -32,6 +36,12 @@ internal static class HealthMutants
         public override Outcome OnReply(Outcome outcome) => outcome is SafetyReport report
             ? report with { Problems = report.Problems.RemoveAll(problem => problem.Kind == kind) }
             : outcome;
+    }
+
+    private sealed class SpareSoleCopy : Mutant
+    {
+        public override Outcome OnReply(Outcome outcome) =>
+            outcome is SafetyReport report ? report with { SoleHolders = [] } : outcome;
     }
 
     private sealed class TrustNewOwners : Mutant

@@ -85,7 +85,7 @@ public class SafetyTests
         var report = Survey(c, first);
         Assert.Empty(report.ObstaclesToData(first));
         Assert.NotEmpty(report.ObstaclesToStop(first));
-        Assert.Empty(report.ObstaclesToStop(c.Owners[2]));
+        Assert.Empty(report.ObstaclesToStop(c.Owners[2], allowDowntime: true));
     }
 
     [Fact]
@@ -185,7 +185,7 @@ public class SafetyTests
         var report = Survey(c, at);
 
         Assert.Equal(4, sharing.Count);
-        Assert.Equal(sharing.Order(), report.Nodes.Where(node => report.ObstaclesToStop(node).Any()));
+        Assert.Equal(sharing.Order(), report.Nodes.Where(n => n != down && report.ObstaclesToStop(n).Any()));
         Assert.Contains($"cluster remove {down}", report.ObstaclesToStop().Single().Remedy, StringComparison.Ordinal);
     }
 

@@ -61,12 +61,49 @@ public sealed class RaisedNValTests
         AssertRefills();
     }
 
+    [Fact]
+    public void It_survives_restarts_without_affecting_other_buckets()
+    {
+        _cluster.Kill(Last);
+        Run(20);
+        SetNVal(3);
+        Run(20);
+        foreach (var node in _cluster.Nodes.Take(3))
+        {
+            _cluster.Kill(node);
+            _cluster.Start(node);
+            Run(30);
+        }
+
+        Assert.IsType<Listing>(_cluster.Execute(First, new ListRequest("other")));
+        Assert.IsType<NotReady>(_cluster.Execute(First, new ListRequest("b")));
+        _cluster.Start(Last);
+        AssertRefills();
+    }
+
+    [Fact]
+    public void It_ends_although_other_buckets_keep_being_raised()
+    {
+        for (var i = 0; i <= 60; i++) SetNVal(1, $"other{i}");
+        _cluster.MessageTime = static (_, _) => TimeSpan.FromMilliseconds(20);
+        SetNVal(3);
+        for (var i = 0; i < 60; i++)
+        {
+            Run(0.2);
+            SetNVal(3, $"other{i}");
+        }
+
+        Assert.DoesNotContain(_cluster.Nodes, node => _cluster.Machine(node).View!.Rings!.Raise?.Covers("b") == true);
+        SetNVal(3, "other60");
+        AssertRefills();
+    }
+
     private void Run(double seconds) => _cluster.Run(TimeSpan.FromSeconds(seconds));
 
     private void Change(MembershipChange change) => Assert.Equal("", _cluster.Change(First, force: true, change));
 
-    private void SetNVal(int nVal) =>
-        Assert.IsType<Stored>(_cluster.SetProperties(First, "b", new BucketProperties { NVal = nVal }));
+    private void SetNVal(int nVal, string bucket = "b") =>
+        Assert.IsType<Stored>(_cluster.SetProperties(First, bucket, new BucketProperties { NVal = nVal }));
 
     private void AssertRefills()
     {

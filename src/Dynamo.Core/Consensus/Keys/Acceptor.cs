@@ -211,6 +211,7 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
         if (node.IsStoreOverloaded)
         {
             node.Effects.Observe(new Observation.Shed(ShedPlace.Store));
+            node.Groups.Lag.ShedVotes.Note();
             node.Send(from, PaxosReply.Abstention(reply.Id));
             return;
         }

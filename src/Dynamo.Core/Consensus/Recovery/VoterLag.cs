@@ -5,6 +5,8 @@ internal sealed class VoterLag(ConsensusNode node) : ConsensusTask(node)
 {
     private int _reported = -1;
 
+    public ShedVotes ShedVotes { get; } = new(node);
+
     /// <summary>Starts to watch the groups. The delay leaves out a journal that is soon read.</summary>
     public void OnFallenBehind() => WakeBy(Node.Now + (Node.Settings.ReplicaTimeout * 4));
 
@@ -19,6 +21,7 @@ internal sealed class VoterLag(ConsensusNode node) : ConsensusTask(node)
 
         if ((survey.Id.Value & InFlightSafetySurvey.IdBit) != 0)
         {
+            ShedVotes.CatchUp();
             Node.Journal.Remind();
             Node.JournalReader.Hurry();
             foreach (var group in groups.Where(static group => group.IsServing)) group.Comparison.Hurry();

@@ -1,3 +1,4 @@
+using System.Reflection;
 using static Dynamo.Core.Tests.ConsistentCluster;
 
 namespace Dynamo.Core.Tests;
@@ -126,14 +127,33 @@ public sealed class ReplicaHealthTests
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void New_owners_refill_after_n_val_is_raised(bool restarts)
+    [InlineData(0)]
+    [InlineData(60)]
+    public void A_voter_counts_only_once_it_has_the_writes_that_it_shed(int secondsBeforeSurvey)
+    {
+        var store = DispatchProxy.Create<INodeStore, OverloadedStore>();
+        var overloaded = (OverloadedStore)store;
+        overloaded.Engine = _c.Cluster.Store(Subject);
+        _c.Cluster.WrapStore = (_, _) => store;
+        _c.Restart(Subject);
+        _c.Run(90);
+        overloaded.Backlog = int.MaxValue;
+        foreach (var key in _keys) _c.Put(Peers[0], "missed", key);
+        Assert.Equal(_keys.Count, Missing);
+        overloaded.Backlog = 0;
+        _c.Run(secondsBeforeSurvey);
+
+        AwaitTrust();
+
+        Assert.Equal(0, Missing);
+    }
+
+    [Fact]
+    public void New_owners_refill_after_n_val_is_raised()
     {
         StoreSingleCopies();
         _c.Cluster.Wire = static (_, _, message) => message is not (TreeGet or ReplicaPut);
         SetNVal(3);
-        if (restarts) Array.ForEach(Peers, peer => _c.Restart(peer));
         _c.Run(5);
 
         // The new owners of the subject's keys respond first.
@@ -158,6 +178,25 @@ public sealed class ReplicaHealthTests
         Assert.NotEmpty(Survey().ObstaclesToData(Peers[0]));
         Assert.IsType<Listing>(_c.Cluster.Execute(Peers[0], new ListRequest("other")));
         Assert.IsType<NotReady>(_c.Cluster.Execute(Peers[0], new ListRequest("b")));
+
+        _c.Cluster.Start(Subject);
+        Await(static report => report.Problems.IsEmpty);
+        Assert.Equal(0, MissingCopies);
+    }
+
+    [Fact]
+    public void Before_finalization_the_survey_completes_a_refill_that_restarts_have_interrupted()
+    {
+        StoreSingleCopies();
+        _c.Cluster.Stop(Subject);
+        _c.Run(20);
+        SetNVal(3);
+        _c.Run(20);
+        Array.ForEach(Peers, peer => _c.Restart(peer));
+        _c.Run(20);
+
+        Assert.IsType<Listing>(_c.Cluster.Execute(Peers[0], new ListRequest("other")));
+        Assert.NotEmpty(Survey().ObstaclesToStop(Subject));
 
         _c.Cluster.Start(Subject);
         Await(static report => report.Problems.IsEmpty);
@@ -205,5 +244,15 @@ public sealed class ReplicaHealthTests
             Assert.True(attempt < 100, report.Message);
             _c.Run(0.1);
         }
+    }
+
+    private class OverloadedStore : DispatchProxy
+    {
+        public INodeStore? Engine { get; set; }
+
+        public int Backlog { get; set; }
+
+        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) =>
+            targetMethod!.Name == $"get_{nameof(INodeStore.Backlog)}" ? Backlog : targetMethod.Invoke(Engine, args);
     }
 }

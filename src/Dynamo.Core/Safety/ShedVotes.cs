@@ -1,0 +1,30 @@
+namespace Dynamo.Core;
+
+/// <summary>Makes a voter that has shed votes read its peers' journals, since no peer knows what it missed.</summary>
+internal sealed class ShedVotes(ConsensusNode node) : ConsensusTask(node)
+{
+    // Reading at once would add to the overload. A journal goes back 15 seconds from the start of the read.
+    private static readonly TimeSpan Delay = TimeSpan.FromSeconds(10);
+
+    private bool _isOwed;
+
+    public void Note()
+    {
+        if (_isOwed || !Node.HasJournal) return;
+        _isOwed = true;
+        WakeAfter(Delay);
+    }
+
+    /// <summary>Starts to read the journals if a vote has been shed.</summary>
+    public void CatchUp()
+    {
+        if (!_isOwed) return;
+        _isOwed = false;
+        var voters = Node.Groups.All.Where(static group => group.IsServing)
+            .SelectMany(static group => group.Configuration.Nodes).Distinct();
+        foreach (var voter in voters)
+            if (voter != Node.Self && Node.IsReachable(voter)) Node.JournalReader.OnPeerReturned(voter);
+    }
+
+    public override void OnTimer() => CatchUp();
+}
