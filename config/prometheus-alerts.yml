@@ -37,7 +37,7 @@ groups:
           runbook: docs/operations/alerts.md#alert-health-error
       - alert: DynamoHealthWarning
         expr: >-
-          dynamo_health_findings{severity="unknown"} > 0 or dynamo_health_findings{severity="warning",check!~"disk|refilling|catching_up|clock|certificate|change_log|link|offsite|task_failing|replica"} > 0
+          dynamo_health_findings{severity="unknown"} > 0 or dynamo_health_findings{severity="warning",check!~"disk|refilling|catching_up|clock|certificate|change_log|link|link_lag|offsite|offsite_image|offsite_unverified|task_failing|replica|replica_lag"} > 0
         for: 10m
         labels:
           severity: warning
@@ -53,12 +53,13 @@ groups:
           summary: "{{ $labels.instance }} cannot reach {{ $labels.peer }}."
           runbook: docs/operations/alerts.md#alert-node-unreachable
       - alert: DynamoClocksDiffer
-        expr: abs(dynamo_clock_ahead_seconds) > 30
+        expr: >-
+          max without (peer) (abs(dynamo_clock_ahead_seconds)) and sum without (check, severity) (dynamo_health_findings{check="clock"}) > 0
         for: 2m
         labels:
           severity: warning
         annotations:
-          summary: "The clocks of {{ $labels.peer }} and {{ $labels.instance }} differ by {{ $value | humanizeDuration }}."
+          summary: "The clocks of {{ $labels.instance }} and a peer differ by {{ $value | humanizeDuration }}."
           runbook: docs/operations/alerts.md#alert-clocks-differ
       - alert: DynamoRequestErrors
         expr: >-
@@ -134,7 +135,8 @@ groups:
           summary: "{{ $labels.instance }} is rejecting hints because it has reached the limit for one owner."
           runbook: docs/operations/alerts.md#alert-hints-refused
       - alert: DynamoStorageFailed
-        expr: dynamo_storage_healthy == 0 or increase(dynamo_storage_failed_transactions_total[5m]) > 0
+        expr: >-
+          sum without (check, severity) (dynamo_health_findings{check="storage"}) > 0 or increase(dynamo_storage_failed_transactions_total[5m]) > 0
         for: 1m
         labels:
           severity: critical
@@ -151,9 +153,9 @@ groups:
           runbook: docs/operations/alerts.md#alert-storage-slow
       - alert: DynamoDiskFull
         # All branches return the current free space as the value. The 1h trend ignores a bulk load that has finished,
-        # and the offset ignores the initial load of a new node. Reusable space counts as free, except for the logs.
+        # and the offset ignores the initial load of a new node.
         expr: >-
-          dynamo_storage_disk_free_bytes < 256 * 1024 * 1024 or (dynamo_storage_disk_free_bytes < 5e9 unless dynamo_storage_disk_free_bytes + dynamo_storage_reusable_bytes >= 5e9) or (dynamo_storage_disk_free_bytes and predict_linear(dynamo_storage_disk_free_bytes[6h], 86400) < 0 and predict_linear(dynamo_storage_disk_free_bytes[1h], 86400) < 0 and dynamo_storage_disk_free_bytes offset 5h)
+          (dynamo_storage_disk_free_bytes and sum without (check, severity) (dynamo_health_findings{check="disk"}) > 0) or (dynamo_storage_disk_free_bytes and predict_linear(dynamo_storage_disk_free_bytes[6h], 86400) < 0 and predict_linear(dynamo_storage_disk_free_bytes[1h], 86400) < 0 and dynamo_storage_disk_free_bytes offset 5h)
         for: 15m
         labels:
           severity: warning
@@ -246,7 +248,8 @@ groups:
           runbook: docs/operations/alerts.md#alert-change-log-behind
       - alert: DynamoTableTaskFailing
         # Every node reports the tasks of the whole cluster.
-        expr: max without (instance) (dynamo_dynamodb_tasks_failing) > 0
+        expr: >-
+          max without (instance) (dynamo_dynamodb_tasks_failing) > 0 and ignoring (task) sum without (instance, check, severity) (dynamo_health_findings{check="task_failing"}) > 0
         for: 10m
         labels:
           severity: warning
@@ -254,15 +257,17 @@ groups:
           summary: "The {{ $labels.task }} task of a table keeps failing."
           runbook: docs/operations/alerts.md#alert-table-task-failing
       - alert: DynamoReplicaLag
-        expr: max without (instance) (dynamo_replica_lag_seconds) > 60
+        expr: >-
+          max without (instance, table, region) (dynamo_replica_lag_seconds) and sum without (instance, check, severity) (dynamo_health_findings{check="replica_lag"}) > 0
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "The replica of {{ $labels.table }} in {{ $labels.region }} lags by {{ $value | humanizeDuration }}."
+          summary: "A replica of a global table lags by {{ $value | humanizeDuration }}."
           runbook: docs/operations/alerts.md#alert-replica-lag
       - alert: DynamoReplicaFailing
-        expr: max without (instance) (dynamo_replica_errors) > 0
+        expr: >-
+          max without (instance) (dynamo_replica_errors) > 0 and ignoring (table) sum without (instance, check, severity) (dynamo_health_findings{check="replica"}) > 0
         for: 5m
         labels:
           severity: warning
@@ -270,7 +275,8 @@ groups:
           summary: "Replication of the global table {{ $labels.table }} is failing."
           runbook: docs/operations/alerts.md#alert-replica-failing
       - alert: DynamoLinkBroken
-        expr: dynamo_linked_cluster_well == 0
+        expr: >-
+          dynamo_linked_cluster_well and ignoring (linked) sum without (check, severity) (dynamo_health_findings{check="link"}) > 0
         for: 5m
         labels:
           severity: warning
@@ -278,7 +284,8 @@ groups:
           summary: "Writes on {{ $labels.instance }} are not being replicated to cluster {{ $labels.linked }}."
           runbook: docs/operations/alerts.md#alert-link-broken
       - alert: DynamoLinkBehind
-        expr: dynamo_linked_cluster_behind_seconds > 60
+        expr: >-
+          dynamo_linked_cluster_behind_seconds and ignoring (linked) sum without (check, severity) (dynamo_health_findings{check="link_lag"}) > 0
         for: 10m
         labels:
           severity: warning
@@ -286,7 +293,8 @@ groups:
           summary: "Replication from {{ $labels.instance }} to cluster {{ $labels.linked }} lags by {{ $value | humanizeDuration }}."
           runbook: docs/operations/alerts.md#alert-link-behind
       - alert: DynamoNotServing
-        expr: dynamo_serving == 0
+        expr: >-
+          sum without (check, severity) (dynamo_health_findings{check=~"not_serving|clock",severity="error"}) > 0
         for: 10m
         labels:
           severity: warning
@@ -303,7 +311,8 @@ groups:
           summary: "{{ $labels.instance }} has restarted {{ $value }} times in the last hour."
           runbook: docs/operations/alerts.md#alert-restarting
       - alert: DynamoCertificateExpiring
-        expr: dynamo_certificate_expiry_timestamp_seconds - time() < 21 * 86400
+        expr: >-
+          (dynamo_certificate_expiry_timestamp_seconds == ignoring (listener) group_left min without (listener) (dynamo_certificate_expiry_timestamp_seconds)) - time() and ignoring (listener) sum without (check, severity) (dynamo_health_findings{check="certificate"}) > 0
         for: 10m
         labels:
           severity: warning
@@ -311,7 +320,8 @@ groups:
           summary: "The {{ $labels.listener }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
           runbook: docs/operations/alerts.md#alert-certificate-expiring
       - alert: DynamoUpgradePending
-        expr: max without (instance, pod) (max_over_time(dynamo_upgrade_pending[1h])) > 0
+        expr: >-
+          max without (instance, pod, check, severity) (max_over_time(dynamo_health_findings{check="upgrade_pending"}[1h])) > 0
         for: 14d
         labels:
           severity: warning
@@ -320,8 +330,7 @@ groups:
           runbook: docs/operations/alerts.md#alert-upgrade-pending
       - alert: DynamoOffsiteStale
         expr: >-
-          max without (instance) (dynamo_offsite_restore_point_age_seconds) > 300
-          or max without (instance) (dynamo_offsite_failing) > 0
+          sum without (instance, check, severity) (dynamo_health_findings{check="offsite"}) > 0
         for: 5m
         labels:
           severity: critical
@@ -330,8 +339,8 @@ groups:
           runbook: docs/operations/alerts.md#alert-offsite-stale
       - alert: DynamoOffsiteIncomplete
         expr: >-
-          max without (instance) (dynamo_offsite_unprotected_tables) > 0
-          or max without (instance) (dynamo_offsite_verification_age_seconds) > 2 * 86400
+          sum without (instance, check, severity) (dynamo_health_findings{check="offsite_unverified"}) > 0
+          or max without (instance) (dynamo_offsite_unprotected_tables) > 0
         for: 2h
         labels:
           severity: warning
@@ -340,7 +349,7 @@ groups:
           runbook: docs/operations/alerts.md#alert-offsite-incomplete
       - alert: DynamoOffsiteImageOld
         expr: >-
-          max without (instance) (dynamo_offsite_image_age_seconds) > 2 * 86400
+          sum without (instance, check, severity) (dynamo_health_findings{check="offsite_image"}) > 0
         for: 10m
         labels:
           severity: warning

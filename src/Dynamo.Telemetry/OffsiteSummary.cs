@@ -7,6 +7,7 @@ internal sealed record OffsiteSummary(string Location, DateTimeOffset Now)
 {
     private const int MaxNames = 20;
     private static readonly TimeSpan MaxPointAge = TimeSpan.FromMinutes(5), MaxImageAge = TimeSpan.FromDays(2);
+    private static readonly TimeSpan MaxVerificationAge = TimeSpan.FromDays(2);
 
     /// <summary>The running timeline, or null if there is none.</summary>
     public string? Timeline { get; init; }
@@ -68,7 +69,16 @@ internal sealed record OffsiteSummary(string Location, DateTimeOffset Now)
         : Now - (RestorePoint ?? StartedAt) > MaxPointAge
             ? $"There has been no off-site restore point for {Age(RestorePoint ?? StartedAt)}. Start the nodes that "
                 + "are down, and check that every node can reach dynamo.offsite.location."
-        : Now - Image > MaxImageAge ? $"The newest off-site image is {Age(Image)} old. Check its scheduled backup."
+        : ImageProblem;
+
+    /// <summary>The problem of a running timeline that has not been verified for too long, or null.</summary>
+    public string? VerificationProblem => Timeline is not null && Now - (Verified ?? StartedAt) > MaxVerificationAge
+        ? $"No off-site restore point has been verified for {Age(Verified ?? StartedAt)}."
+        : null;
+
+    /// <summary>The problem of an image that is old or missing, or null.</summary>
+    public string? ImageProblem =>
+        Now - Image > MaxImageAge ? $"The newest off-site image is {Age(Image)} old. Check its scheduled backup."
         : LacksImage && Now - StartedAt > MaxImageAge
             ? "The buckets and journals have no off-site image. Schedule 'dynamo backup' with --all and --offsite."
         : null;

@@ -46,14 +46,24 @@ public sealed class HealthFindingTests : IAsyncLifetime
     [Theory]
     [InlineData("tables", "unknown")]
     [InlineData("offsite", "error")]
+    [InlineData("offsite_image", "warning")]
+    [InlineData("offsite_unverified", "warning")]
     [InlineData("task_failing", "warning")]
     public async Task Tables_that_fail_or_cannot_be_checked_need_action(string check, string severity)
     {
         var now = DateTimeOffset.UtcNow;
         TelemetryOf("node1").Tables.Source = _ => Task.FromResult(new TableListing([], check == "tables" ? "No." : null)
         {
-            Offsite = check == "offsite" ? new("s3://b", now) { Error = "403" } : null,
-            Tasks = check == "task_failing" ? [new("backup", "t") { LastError = "413", FailingSince = now }] : [],
+            Offsite = new("s3://b", now)
+            {
+                Timeline = "t",
+                Error = check == "offsite" ? "413" : null,
+                Image = check == "offsite_image" ? now.AddDays(-3) : now,
+                Verified = check == "offsite_unverified" ? now.AddDays(-3) : now,
+            },
+            Tasks = check is "task_failing" or "offsite"
+                ? [new("offsite-bases", "t") { LastError = "413", FailingSince = now }]
+                : [],
         });
 
         var status = await Run("status", "--json");

@@ -86,6 +86,10 @@ internal static class AdminEndpoints
             json.WriteString("version", typeof(AdminEndpoints).Assembly.GetName().Version?.ToString(3));
             if (node.Link?.Progress is { Problem.Length: > 0 } link)
                 json.WriteString("link_problem", $"Replication to {link.Name} is delayed. {link.Problem}");
+            if (node.Link is { Progress: not null } linked)
+                json.WriteNumber("link_lag_seconds", linked.Behind.TotalSeconds);
+            if (!reading.ClocksAhead.IsEmpty)
+                json.WriteNumber("clock_offset_seconds", reading.ClocksAhead.Max(static peer => Math.Abs(peer.Value)));
             json.WriteString("asking", status.Asking.Length == 0 ? null : status.Asking);
             json.WriteString("clock", DateTime.UtcNow);
             json.WriteString("clock_doubt", status.ClockDoubt.Length == 0 ? null : status.ClockDoubt);

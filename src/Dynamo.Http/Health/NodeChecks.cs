@@ -13,10 +13,12 @@ internal static class NodeChecks
     public const long MinReusableBytes = 16 << 20;
 
     // The write-ahead log and the redo log cannot use the space inside the database.
-    private const long LowBytes = 2L << 30, LogBytes = 256 << 20;
+    private const long LowBytes = 2L << 30, LogBytes = 256 << 20, NoticeBytes = 5_000_000_000;
 
     // Publishing takes milliseconds, and a few seconds after a publisher has failed.
     private const double MaxLagSeconds = 30;
+
+    private const double MaxLinkLagSeconds = 60, MaxClockOffsetSeconds = 30;
 
     // ACME clients renew 30 days ahead, which must not cause a warning.
     private static readonly TimeSpan CertificateWarning = TimeSpan.FromDays(21);
@@ -77,6 +79,9 @@ internal static class NodeChecks
             yield return new(
                 skew == absence ? Error : Warning, "clock", "", skew,
                 "Synchronize the clocks with NTP, then restart the affected nodes.");
+        else if ((double?)report["clock_offset_seconds"] > MaxClockOffsetSeconds)
+            yield return new(
+                Note, "clock", "", $"Clocks differ by over {MaxClockOffsetSeconds} s.", "Synchronize them with NTP.");
         if (absence is not null && absence != skew)
             yield return new(Error, "not_serving", node, $"{node} is not accepting requests: {absence}", "");
         if (Text(report["asking"]) is { } asking)
@@ -99,9 +104,10 @@ internal static class NodeChecks
             yield return new(
                 Error, "disk", node, $"{node} has reached its disk reserve, so writes that need it are rejected.",
                 "Delete data or table history, or enlarge the disk; see docs/operations/disk-space.md.");
-        else if ((long?)storage["disk_free_bytes"] is { } free && UsableBytes(free, reusable) < LowBytes)
+        else if ((long?)storage["disk_free_bytes"] is { } free && UsableBytes(free, reusable) < NoticeBytes)
             yield return new(
-                Warning, "disk", node, $"{node} has {free >> 20} MiB of disk left{AndReusable(reusable)}.",
+                UsableBytes(free, reusable) < LowBytes ? Warning : Note, "disk", node,
+                $"{node} has {free >> 20} MiB of disk left{AndReusable(reusable)}.",
                 "Enlarge the disk, or add a node.");
     }
 
@@ -126,6 +132,10 @@ internal static class NodeChecks
                 "Save its log (event invariant_violated), report the bug, and restart the node.");
         if (Text(report["link_problem"]) is { } link)
             yield return new(Warning, "link", "", link, "See 'dynamo link' for details.");
+        else if ((double?)report["link_lag_seconds"] > MaxLinkLagSeconds)
+            yield return new(
+                Warning, "link_lag", "", $"The linked cluster is more than {MaxLinkLagSeconds} s behind.",
+                "See 'dynamo link' for details.");
         if (Time(report["rolled_back_at"]) is { } at && Time(report["clock"]) - at < RollbackRetention)
             yield return new(
                 Note, "rolled_back", node,

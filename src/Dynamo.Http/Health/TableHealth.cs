@@ -25,23 +25,29 @@ internal static class TableHealth
     private static IEnumerable<HealthFinding> Replicas(JsonObject listing) =>
         from table in Each(listing["tables"])
         let local = table["replication"]
-        from problem in Each(local?["peers"]).Select(ProblemOf).Prepend(Text(local?["error"])).Distinct()
-        where problem is not null
+        from problem in Each(local?["peers"]).Select(ProblemOf).Prepend((Check: "replica", Cause: Text(local?["error"])))
+            .Distinct()
+        where problem.Cause is not null
         group $"{table["name"]}" by problem into names
         let others = names.Count() - 1
         select new HealthFinding(
-            Warning, "replica", others > 0 ? "" : names.First(),
-            $"Global table {names.First()}{(others > 0 ? $" and {others} more" : "")}: {Sentence(names.Key)}",
+            Warning, names.Key.Check, others > 0 ? "" : names.First(),
+            $"Global table {names.First()}{(others > 0 ? $" and {others} more" : "")}: {Sentence(names.Key.Cause)}",
             "See 'dynamo replica'.");
 
     private static IEnumerable<HealthFinding> Jobs(JsonObject listing)
     {
-        if (listing["offsite"] is { } offsite && Text(offsite["problem"]) is { } problem)
-            yield return new(offsite["error"] is null ? Warning : Error, "offsite", "", Sentence(problem), "");
+        var offsite = listing["offsite"];
+        var image = Text(offsite?["image_problem"]);
+        if (Text(offsite?["problem"]) is { } problem && problem != image)
+            yield return new(offsite?["error"] is null ? Warning : Error, "offsite", "", Sentence(problem), "");
+        if (image is not null) yield return new(Warning, "offsite_image", "", image, "");
+        if (Text(offsite?["verification_problem"]) is { } unverified)
+            yield return new(Warning, "offsite_unverified", "", unverified, "Run 'dynamo offsite status'.");
         foreach (var task in Each(listing["tasks"]))
         {
             if (Text(task["kind"]) == "unknown") yield return Unreadable(Sentence(Text(task["last_error"])));
-            if (Time(task["failing_since"]) is not { } since) continue;
+            if (Time(task["failing_since"]) is not { } since || IsReported(task, listing)) continue;
             yield return new(
                 Warning, "task_failing", $"{task["table"]}",
                 $"The {task["kind"]} task of {task["table"]} has been failing since {since:yyyy-MM-dd HH:mm:ss} UTC: "
@@ -57,8 +63,20 @@ internal static class TableHealth
                     + "see docs/operations/table-backups.md.");
     }
 
-    private static string? ProblemOf(JsonNode peer) => Text(peer["error"])
-        ?? ((double?)peer["lag_seconds"] > MaxLagSeconds && peer["copy_progress"] is null
+    // Off-site backups and global tables report the errors of their jobs themselves.
+    private static bool IsReported(JsonNode task, JsonObject listing) => Text(task["kind"]) switch
+    {
+        "offsite-changes" or "offsite-bases" or "offsite-verification" => Text(task["last_error"]) is { } error
+            && Text(listing["offsite"]?["error"])?.Contains(error, StringComparison.Ordinal) == true,
+        "replication" => Each(listing["tables"]).Where(table => Text(table["name"]) == Text(task["table"]))
+            .Select(static table => table["replication"]).Any(static local =>
+                local?["error"] is not null || Each(local?["peers"]).Any(static peer => peer["error"] is not null)),
+        _ => false,
+    };
+
+    private static (string Check, string? Cause) ProblemOf(JsonNode peer) =>
+        Text(peer["error"]) is { } error ? ("replica", error)
+        : ("replica_lag", (double?)peer["lag_seconds"] > MaxLagSeconds && peer["copy_progress"] is null
             ? $"{peer["region"]} is more than {MaxLagSeconds} s behind"
             : null);
 
