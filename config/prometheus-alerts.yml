@@ -37,7 +37,7 @@ groups:
           runbook: docs/operations/alerts.md#alert-health-error
       - alert: DynamoHealthWarning
         expr: >-
-          dynamo_health_findings{severity="unknown"} > 0 or dynamo_health_findings{severity="warning",check!~"disk|refilling|catching_up|clock|certificate|change_log|link|link_lag|offsite|offsite_image|offsite_unverified|task_failing|replica|replica_lag"} > 0
+          dynamo_health_findings{severity="unknown"} > 0 or dynamo_health_findings{severity="warning",check!~"disk|refilling|catching_up|clock|certificate|change_log|link|link_lag|offsite|offsite_image|offsite_unverified|task_failing|replica|replica_lag|trigger"} > 0
         for: 10m
         labels:
           severity: warning
@@ -256,6 +256,15 @@ groups:
         annotations:
           summary: "The {{ $labels.task }} task of a table keeps failing."
           runbook: docs/operations/alerts.md#alert-table-task-failing
+      - alert: DynamoTriggerLag
+        expr: >-
+          sum without (instance, check, severity) (dynamo_health_findings{check="trigger",severity="warning"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The oldest undelivered record of a stream trigger is over a minute old."
+          runbook: docs/operations/alerts.md#alert-trigger-lag
       - alert: DynamoReplicaLag
         expr: >-
           max without (instance, table, region) (dynamo_replica_lag_seconds) and sum without (instance, check, severity) (dynamo_health_findings{check="replica_lag"}) > 0
