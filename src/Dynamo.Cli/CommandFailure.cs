@@ -11,12 +11,6 @@ internal sealed class CommandFailure(int exitCode, string message) : Exception(m
     /// <summary>Whether a request got no response, although the node may have received it.</summary>
     public bool MayHaveBeenReceived { get; init; }
 
-    /// <summary>Whether a DynamoDB endpoint responded with a server error that is not one of its API.</summary>
-    public bool LacksErrorCode { get; init; }
-
-    /// <summary>Whether a DynamoDB endpoint has asked the caller to slow down.</summary>
-    public bool IsThrottled { get; init; }
-
     /// <summary>The type of the DynamoDB API's error, or null.</summary>
     public string? ErrorCode { get; init; }
 }

@@ -3,7 +3,6 @@ using Dynamo.Cli.Copy;
 using Dynamo.Cli.Copy.Following;
 using Dynamo.Cli.Copy.Tables;
 using Dynamo.Cli.Http;
-using Dynamo.Cli.Streams;
 using Dynamo.Storage;
 
 namespace Dynamo.Cli.Commands;
@@ -271,8 +270,7 @@ internal sealed class CopyCommand
         using var source = new DynamoDbSource(
             endpoint, endpoint.CreateClient(access, credentials), credentials, new(options, report), parallel, Retry);
         using var streams = streamsUrl is null ? null : new StreamsClient(
-            new DynamoDbConnection(streamsUrl, access, _session.Terminal, endpoint.Region, credentials), Retry,
-            parallel);
+            streamsUrl, access, _session.Terminal, new StreamSource(endpoint.Region, credentials, Retry, parallel));
         using var target = await OpenTarget(parse, cancel);
         report.Print($"From {source.Name} to {target.Reader.Name}.");
         if (options.Follows || !parse.GetValue(_verify))

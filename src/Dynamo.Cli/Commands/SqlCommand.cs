@@ -49,7 +49,7 @@ internal static class SqlCommand
             var statement = Parse(sql, values);
             var request = new JsonObject { ["Statement"] = sql };
             if (values.Count > 0) request["Parameters"] = JsonArray.Create(json);
-            var client = new TableClient(node);
+            var client = node.Tables;
             var keys = session.WantsJson(parse) ? null : await client.Keys(statement.Table, cancel);
             var run = new StatementRun(client, session.Terminal, keys);
             await (statement.Kind == StatementKind.Select

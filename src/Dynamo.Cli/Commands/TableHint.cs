@@ -31,7 +31,7 @@ internal static class TableHint
         timeout.CancelAfter(Timeout);
         try
         {
-            return await new TableClient(node).Names(timeout.Token)
+            return await node.Tables.Names(timeout.Token)
                 .FirstOrDefaultAsync(name => string.CompareOrdinal(name, start) >= 0, timeout.Token);
         }
         catch (Exception error) when (error is CommandFailure or OperationCanceledException)

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
+using Dynamo.Cli.Copy.Following;
 using Dynamo.Cli.Http;
 using Dynamo.Cli.Streams;
 
@@ -83,8 +84,8 @@ internal static class WatchCommand
             if (parse.GetValue(table) is { } name)
             {
                 var url = parse.GetValue(endpoint) ?? DefaultEndpoint(session.Terminal, node.Url);
-                using var connection = new DynamoDbConnection(url, node.Access, session.Terminal);
-                var stream = new TableWatcher(connection, name, PrintRecord, session.Terminal.Error.WriteLine);
+                using var streams = new StreamsClient(url, node.Access, session.Terminal);
+                var stream = new TableWatcher(streams, name, PrintRecord, session.Terminal.Error.WriteLine);
                 await UntilOutputCloses(
                     session.Terminal, token => stream.Run(parse.GetValue(fromStart), token), cancel);
                 return ExitCode.Success;

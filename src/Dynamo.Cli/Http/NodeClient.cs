@@ -209,10 +209,10 @@ internal sealed class NodeClient : IDisposable
     }
 
     /// <inheritdoc cref="TableClient"/>
-    public TableClient Tables => new(this);
+    public TableClient Tables => new($"{Url}", CallTables);
 
     /// <summary>Sends a call in the DynamoDB protocol, and returns the response without checking its status.</summary>
-    public async Task<HttpResponseMessage> CallTables(string target, JsonObject body, CancellationToken cancel)
+    private async Task<HttpResponseMessage> CallTables(string target, JsonObject body, CancellationToken cancel)
     {
         using var request = Request(HttpMethod.Post, "/admin/dynamodb");
         request.Headers.Add("X-Amz-Target", target);

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Runtime.CompilerServices;
+using System.Security.Authentication;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -9,15 +10,21 @@ using Dynamo.DynamoDb;
 
 namespace Dynamo.Cli.Http;
 
-/// <summary>Calls the DynamoDB API through a node's HTTP port. Errors throw <see cref="CommandFailure"/>.</summary>
-internal sealed class TableClient(NodeClient node)
+/// <summary>Calls the DynamoDB API. Errors throw <see cref="CommandFailure"/>.</summary>
+/// <param name="address">The server, for messages.</param>
+/// <param name="post">Sends a call's target and body.</param>
+internal sealed class TableClient(
+    string address, Func<string, JsonObject, CancellationToken, Task<HttpResponseMessage>> post)
 {
-    private const string DynamoDbPrefix = "DynamoDB_20120810.";
+    public const string DynamoDbPrefix = "DynamoDB_20120810.";
 
     // Headers arrive within the client's own timeout, which does not cover the body.
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(1);
 
     private static readonly TransientRetry Retry = new(TimeSpan.FromSeconds(10));
+
+    /// <summary>The error for a DynamoDB port that turns out to be none, or null for a node's HTTP port.</summary>
+    public string? WrongEndpoint { get; init; }
 
     /// <summary>Returns the names of the tables, in order.</summary>
     public async IAsyncEnumerable<string> Names([EnumeratorCancellation] CancellationToken cancel)
@@ -72,40 +79,45 @@ internal sealed class TableClient(NodeClient node)
         return Retry.Try(attempt => Administer<T>(operation, body, attempt), cancel);
     }
 
-    private async Task<JsonElement> Send(string prefix, string operation, JsonObject request, CancellationToken cancel)
+    /// <summary>Sends a call of the API with a target prefix once, and returns its response.</summary>
+    public async Task<JsonElement> Send(string prefix, string operation, JsonObject request, CancellationToken cancel)
     {
-        using var response = await node.CallTables(prefix + operation, request, cancel);
-        var isFromApi = response.Headers.Contains("x-amzn-RequestId");
-        if (!isFromApi && prefix != DynamoDbPrefix) await response.EnsureSuccess(cancel);
         try
         {
-            var stream = await response.Content.ReadAsStreamAsync(cancel);
+            using var response = await post(prefix + operation, request, cancel);
+            var isFromApi = WrongEndpoint is not null || response.Headers.Contains("x-amzn-RequestId");
+            if (!isFromApi && prefix != DynamoDbPrefix) await response.EnsureSuccess(cancel);
+            var (status, stream) = (response.StatusCode, await response.Content.ReadAsStreamAsync(cancel));
             var body = Encoding.UTF8.GetString((await stream.ReadToEnd(IdleTimeout, TimeProvider.System, cancel)).Span);
-            if (!isFromApi)
-                throw Failure(response.StatusCode, null, $"Status {(int)response.StatusCode} from {node.Url}: {body}");
-            var json = JsonElement.Parse(body, SdkItems.ParseOptions);
-            if (response.IsSuccessStatusCode) return json;
+            if (!isFromApi) throw Failure(status, null, $"Status {(int)status} from {address}: {body}");
+            var isJson = WrongEndpoint is null || body.AsSpan().TrimStart() is ['{', ..];
+            var json = JsonElement.Parse(isJson ? body : "{}", SdkItems.ParseOptions);
+            if (response.IsSuccessStatusCode && isJson) return json;
             var code = JsonInput.Member(json, "__type")?.ToString().Split('#')[^1];
-            var message = JsonInput.Member(json, "message") ?? JsonInput.Member(json, "Message");
-            throw Failure(response.StatusCode, code, prefix == DynamoDbPrefix ? $"{code}: {message}" : $"{message}");
+            var message = (JsonInput.Member(json, "message") ?? JsonInput.Member(json, "Message"))?.ToString();
+            if (code is null && status < HttpStatusCode.InternalServerError) message = WrongEndpoint;
+            if (prefix == DynamoDbPrefix && WrongEndpoint is null) message = $"{code}: {message}";
+            throw Failure(status, code, message ?? $"The status is {(int)status}.");
         }
         catch (Exception error) when (error is HttpRequestException or JsonException or OperationCanceledException
             or IOException && !cancel.IsCancellationRequested)
         {
-            throw new CommandFailure(ExitCode.Unreachable, $"The response from {node.Url} is incomplete.")
+            var reason = error.InnerException is AuthenticationException tls ? tls.Message : error.Message;
+            throw new CommandFailure(ExitCode.Unreachable, $"The DynamoDB API at {address} does not respond: {reason}")
             {
                 MayHaveBeenReceived = true,
             };
         }
     }
 
-    private static CommandFailure Failure(HttpStatusCode status, string? code, string message)
+    private CommandFailure Failure(HttpStatusCode status, string? code, string message)
     {
         var isServerError = status >= HttpStatusCode.InternalServerError;
         var exitCode = code switch
         {
             "ConditionalCheckFailedException" or "DuplicateItemException" => ExitCode.ConditionFailed,
             "ThrottlingException" or "TransactionConflictException" => ExitCode.Unavailable,
+            _ when WrongEndpoint is not null && DynamoDbSource.IsThrottling(code) => ExitCode.Unavailable,
             _ => isServerError ? ExitCode.Unavailable : ExitCode.Failure,
         };
 

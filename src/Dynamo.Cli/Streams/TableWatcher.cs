@@ -1,17 +1,18 @@
 using System.Text.Json;
 using Dynamo.Cli.Copy.Following;
+using Dynamo.Cli.Http;
 using Dynamo.DynamoDb;
 
 namespace Dynamo.Cli.Streams;
 
 /// <summary>Follows the shards of a table's stream, and resumes each where it was after an interruption.</summary>
 /// <remarks>Unlike DynamoDB's, a node's shards never split, and its iterators do not expire.</remarks>
-/// <param name="connection">The node's DynamoDB port.</param>
+/// <param name="streams">The node's DynamoDB port.</param>
 /// <param name="table">The table's name.</param>
 /// <param name="onRecord">Handles a stream record, and returns false to end the watch.</param>
 /// <param name="onStatus">Receives a message when the watch starts, is interrupted or resumes.</param>
 internal sealed class TableWatcher(
-    DynamoDbConnection connection, string table, Func<JsonElement, bool> onRecord, Action<string> onStatus)
+    StreamsClient streams, string table, Func<JsonElement, bool> onRecord, Action<string> onStatus)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200), MaxDelay = TimeSpan.FromSeconds(5);
 
@@ -23,12 +24,11 @@ internal sealed class TableWatcher(
     /// <exception cref="CommandFailure">The watch cannot start, records were lost, or the stream has ended.</exception>
     public async Task Run(bool fromStart, CancellationToken cancel)
     {
-        using var streams = new StreamsClient(connection, retry: null, parallel: int.MaxValue);
         try
         {
-            var iterators = await OpenCurrent(streams, fromStart, cancel);
-            onStatus($"Watching the table {table} at {connection.Address}.");
-            if (await Follow(streams, iterators, cancel)) return;
+            var iterators = await OpenCurrent(fromStart, cancel);
+            onStatus($"Watching the table {table} at {streams.Address}.");
+            if (await Follow(iterators, cancel)) return;
         }
         catch (ApiException error)
         {
@@ -42,7 +42,7 @@ internal sealed class TableWatcher(
 
     private string Explain(ApiException error) => error.Code switch
     {
-        "ResourceNotFoundException" when _arn.Length == 0 => $"There is no table {table} at {connection.Address}.",
+        "ResourceNotFoundException" when _arn.Length == 0 => $"There is no table {table} at {streams.Address}.",
         "ResourceNotFoundException" or "TrimmedDataAccessException" or "ExpiredIteratorException" =>
             $"The watch cannot continue where it was, so changes may be missing. {error.Message}",
         "MissingAuthenticationTokenException" =>
@@ -51,23 +51,23 @@ internal sealed class TableWatcher(
     };
 
     // After a restore of the cluster, the first call on a stream replaces it.
-    private async Task<string?[]> OpenCurrent(StreamsClient streams, bool fromStart, CancellationToken cancel)
+    private async Task<string?[]> OpenCurrent(bool fromStart, CancellationToken cancel)
     {
         try
         {
-            return await Open(streams, fromStart, cancel);
+            return await Open(fromStart, cancel);
         }
         catch (ApiException error) when (error.Code == "ResourceNotFoundException" && _arn.Length > 0)
         {
             _arn = "";
-            return await Open(streams, fromStart, cancel);
+            return await Open(fromStart, cancel);
         }
     }
 
-    private async Task<string?[]> Open(StreamsClient streams, bool fromStart, CancellationToken cancel)
+    private async Task<string?[]> Open(bool fromStart, CancellationToken cancel)
     {
-        var description = StreamsClient.Required(
-            await connection.Call("DynamoDB_20120810.DescribeTable", new() { ["TableName"] = table }, cancel), "Table");
+        var call = streams.Call("DescribeTable", new() { ["TableName"] = table }, cancel, TableClient.DynamoDbPrefix);
+        var description = StreamsClient.Required(await call, "Table");
         if (JsonInput.Member(description, "StreamSpecification") is not { } specification
             || JsonInput.Member(specification, "StreamEnabled")?.ValueKind != JsonValueKind.True)
         {
@@ -75,7 +75,7 @@ internal sealed class TableWatcher(
                 ExitCode.Failure,
                 $"The table {table} has no stream. Enable one: aws dynamodb update-table --table-name {table} "
                 + "--stream-specification StreamEnabled=true,StreamViewType=NEW_AND_OLD_IMAGES "
-                + $"--endpoint-url {connection.Address}");
+                + $"--endpoint-url {streams.Address}");
         }
 
         _arn = StreamsClient.Required(description, "LatestStreamArn").ToString();
@@ -85,13 +85,13 @@ internal sealed class TableWatcher(
     }
 
     // Returns true if the handler has ended the watch, and false at the end of the stream.
-    private async Task<bool> Follow(StreamsClient streams, string?[] iterators, CancellationToken cancel)
+    private async Task<bool> Follow(string?[] iterators, CancellationToken cancel)
     {
         var (delay, isInterrupted) = (TimeSpan.Zero, false);
         while (iterators.OfType<string>().ToList() is { Count: > 0 } open)
         {
             await Task.Delay(delay, cancel);
-            var pages = await Task.WhenAll(open.Select(iterator => Read(streams, iterator, cancel)));
+            var pages = await Task.WhenAll(open.Select(iterator => Read(iterator, cancel)));
             if (isInterrupted && Array.TrueForAll(pages, static page => page.Error is null))
             {
                 onStatus("The watch has resumed.");
@@ -114,7 +114,7 @@ internal sealed class TableWatcher(
         return false;
     }
 
-    private static async Task<Page> Read(StreamsClient streams, string iterator, CancellationToken cancel)
+    private async Task<Page> Read(string iterator, CancellationToken cancel)
     {
         try
         {

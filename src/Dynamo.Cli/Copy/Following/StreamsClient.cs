@@ -1,7 +1,10 @@
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Amazon;
+using Amazon.Runtime.Signing;
+using Dynamo.Cli.Copy.Tables;
 using Dynamo.Cli.Http;
-using Dynamo.Cli.Streams;
 using Dynamo.DynamoDb;
 
 namespace Dynamo.Cli.Copy.Following;
@@ -15,9 +18,13 @@ internal sealed record ShardListing(string Status, List<ListedShard> Shards, lon
 /// <summary>The part of a stream record that every view type has. The time is in Unix seconds.</summary>
 internal sealed record KeyRecord(Item Key, string Sequence, long Time, bool IsExpiry);
 
-/// <summary>The calls of the DynamoDB Streams API. Given a policy, it retries transient failures.</summary>
+/// <summary>The settings for a copy's source, which unlike a node may be behind a proxy.</summary>
+internal sealed record StreamSource(string Region, SourceCredentials Credentials, TransientRetry Retry, int Parallel);
+
+/// <summary>The calls of the DynamoDB Streams API, which the AWS SDK for DynamoDB lacks.</summary>
 /// <remarks>Each throws an <see cref="ApiException"/> if the source rejects it.</remarks>
-internal sealed class StreamsClient(DynamoDbConnection connection, TransientRetry? retry, int parallel) : IDisposable
+internal sealed class StreamsClient(
+    Uri url, NodeAccess access, Terminal terminal, StreamSource? source = null) : IDisposable
 {
     /// <summary>The error code for a stream that the source repeatedly fails to describe, without a reason.</summary>
     public const string Undescribable = "Undescribable";
@@ -27,9 +34,18 @@ internal sealed class StreamsClient(DynamoDbConnection connection, TransientRetr
     // AWS allows ten calls of DescribeStream per second.
     private static readonly TimeSpan PagePause = TimeSpan.FromMilliseconds(100);
 
-    private readonly SemaphoreSlim _slots = new(parallel);
+    private readonly SemaphoreSlim _slots = new(source?.Parallel ?? int.MaxValue);
+    private readonly HttpClient _http = new(CreateHandler(url, access, source)) { Timeout = TimeSpan.FromSeconds(30) };
 
-    public string Address => connection.Address;
+    /// <summary>The endpoint without any credentials or path.</summary>
+    public string Address => url.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
+
+    private TableClient Client => field ??= new(Address, Post)
+    {
+        WrongEndpoint = source is null
+            ? $"{Address} does not serve the DynamoDB API. Name a node's DynamoDB port with --endpoint."
+            : $"{Address} does not serve the DynamoDB Streams API. Name its endpoint with --from-streams.",
+    };
 
     /// <summary>Lists all shards.</summary>
     /// <param name="arn">The stream.</param>
@@ -61,7 +77,8 @@ internal sealed class StreamsClient(DynamoDbConnection connection, TransientRetr
             {
                 return await Call("DescribeStream", request, token);
             }
-            catch (CommandFailure failure) when (failure.LacksErrorCode)
+            catch (CommandFailure failure) when (failure is { ExitCode: ExitCode.Unavailable, ErrorCode: null }
+                && failure.MayHaveBeenReceived)
             {
                 // The emulator moto never closes a shard, and fails like this once the stream is disabled.
                 if (++unexplained < MaxUnexplainedErrors || !await isDisabled()) throw;
@@ -97,7 +114,7 @@ internal sealed class StreamsClient(DynamoDbConnection connection, TransientRetr
 
     public void Dispose()
     {
-        connection.Dispose();
+        _http.Dispose();
         _slots.Dispose();
     }
 
@@ -115,31 +132,54 @@ internal sealed class StreamsClient(DynamoDbConnection connection, TransientRetr
 
     private async Task<JsonElement> Retry(Func<CancellationToken, Task<JsonElement>> call, CancellationToken cancel)
     {
-        if (retry is null) return await call(cancel);
+        if (source is null) return await call(cancel);
         while (true)
         {
             try
             {
-                return await retry.Try(call, cancel);
+                return await source.Retry.Try(call, cancel);
             }
-            catch (CommandFailure failure) when (failure.IsThrottled)
+            catch (CommandFailure failure) when (DynamoDbSource.IsThrottling(failure.ErrorCode))
             {
                 // Throttling shows as lag, and never ends the copy.
             }
         }
     }
 
-    // A call that is backing off holds no slot, so it does not delay other shards.
-    private async Task<JsonElement> Call(string operation, JsonObject request, CancellationToken cancel)
+    /// <summary>Sends a call once. One that is backing off holds no slot, so it delays no other shard.</summary>
+    public async Task<JsonElement> Call(
+        string operation, JsonObject request, CancellationToken cancel, string prefix = "DynamoDBStreams_20120810.")
     {
         await _slots.WaitAsync(cancel);
         try
         {
-            return await connection.Call($"DynamoDBStreams_20120810.{operation}", request, cancel);
+            return await Client.Send(prefix, operation, request, cancel);
+        }
+        catch (CommandFailure failure) when (failure is { ExitCode: ExitCode.Failure, ErrorCode: { } code })
+        {
+            if (source is null || !SourceCredentials.IsExpiry(code)) throw new ApiException(code, failure.Message);
+            throw source.Credentials.Expire(failure.Message);
         }
         finally
         {
             _slots.Release();
         }
+    }
+
+    private static HttpMessageHandler CreateHandler(Uri url, NodeAccess access, StreamSource? source) => source is null
+        ? HttpConnections.CreateHandler(access, usesProxy: false)
+        : new SigV4SigningHandler(
+            source.Credentials, RegionEndpoint.GetBySystemName(source.Region), "dynamodb",
+            HttpConnections.CreateHandler(access, usesProxy: !url.IsLoopback));
+
+    // A node accepts any region, and may need no access key.
+    private async Task<HttpResponseMessage> Post(string target, JsonObject parameters, CancellationToken cancel)
+    {
+        var body = Encoding.UTF8.GetBytes(parameters.ToJsonString());
+        using var request = SignedRequest.Create(source is null ? new Uri(Address) : url, target, body);
+        if (source is null && terminal.Variable("AWS_ACCESS_KEY_ID") is { } id
+            && terminal.Variable("AWS_SECRET_ACCESS_KEY") is { } secret)
+            request.Sign(body, id, secret, TableDefinition.DefaultRegion, DateTimeOffset.UtcNow);
+        return await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel);
     }
 }
