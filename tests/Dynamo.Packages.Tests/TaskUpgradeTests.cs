@@ -23,7 +23,12 @@ public sealed class TaskUpgradeTests(PackageFixture outside, ITestOutputHelper o
     public void Dispose() => _cluster.Dispose();
 
     [ReleaseFact]
-    public async Task A_backfill_and_a_restore_finish_after_a_rolling_upgrade()
+    public Task A_backfill_and_a_restore_finish_after_a_rolling_upgrade() => Run(staysMixed: false);
+
+    [ReleaseFact]
+    public Task A_backfill_and_a_restore_finish_while_both_versions_run_jobs() => Run(staysMixed: true);
+
+    private async Task Run(bool staysMixed)
     {
         var oldProgram = await Release.Latest.NodeProgram();
         for (var node = 0; node < Nodes; node++) _cluster.Start(node, oldProgram);
@@ -44,6 +49,13 @@ public sealed class TaskUpgradeTests(PackageFixture outside, ITestOutputHelper o
         await Call(sdk, client => client.UpdateTableAsync(ChaosTable.AddIndex()));
         await Eventually("the tasks have begun", async () => await CountMessages() - before > MessagesBeforeUpgrade);
         Assert.Equal((false, false), await AreFinished(sdk));
+        if (staysMixed)
+        {
+            _cluster.Kill(0);
+            _cluster.TableNodes = 2;
+            _cluster.Start(1, oldProgram);
+        }
+
         await Upgrade(0);
 
         await Eventually("both tasks have finished", async () => await AreFinished(sdk) is (true, true));

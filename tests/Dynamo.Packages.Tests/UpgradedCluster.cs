@@ -21,7 +21,7 @@ internal sealed class UpgradedCluster(string folder, ITestOutputHelper output, i
     public HttpClient Http { get; } = new() { Timeout = TimeSpan.FromSeconds(30) };
 
     /// <summary>The most nodes, from the first on, that serve the DynamoDB API if it is enabled.</summary>
-    public int TableNodes { get; init; } = int.MaxValue;
+    public int TableNodes { get; set; } = int.MaxValue;
 
     /// <summary>The most nodes, from the first on, that are initial members. The others wait to be joined.</summary>
     public int InitialMembers { get; init; } = int.MaxValue;

@@ -82,6 +82,39 @@ public sealed class JobRunnerTests
         });
     }
 
+    [Fact]
+    public void Work_has_one_leader_while_all_owners_of_its_key_are_dead() => QuietTables.Run(
+        QuietTables.Of(7),
+        async t =>
+        {
+            var owners = new WorkOwners(OffsiteState.Key);
+            foreach (var owner in (owners with { Count = 3 }).Reachable(t.Service.Node))
+                t.Simulator.Kill(t.Simulator.Nodes.Single(node => node.Id == owner));
+            await t.Cluster.Delay(15 * Second);
+            var survivors = t.Simulator.Nodes.Select(static node => node.Layer).OfType<TableProcess>();
+            return Assert.Single(survivors, process => owners.IsLedBy(process.Service.Node));
+        },
+        sweeps: false);
+
+    [Fact]
+    public void A_claim_lasts_while_it_is_renewed_and_lapses_early_once_its_holder_is_dead() => Run([], async (t, _) =>
+    {
+        var (key, holder, isTaken) = (TableStore.ClaimKey("probe", "id"), t.Simulator.Nodes[2], false);
+        var endless = new TaskCompletionSource().Task;
+        t.Cluster.Watch(JobClaim.Run(((TableProcess)holder.Layer!).Service.Store, key, _ => endless));
+        await t.Cluster.Delay(61 * Second);
+        await TryTake();
+        Assert.False(isTaken);
+
+        t.Simulator.Kill(holder);
+        await t.Cluster.Delay(12 * Second);
+        await TryTake();
+        Assert.True(isTaken);
+        Assert.Null(await t.Service.Store.Read(key));
+
+        Task TryTake() => JobClaim.Run(t.Service.Store, key, _ => Task.FromResult(isTaken = true));
+    });
+
     private void Run(Job[] jobs, Func<QuietTables, JobRunner, Task> script) => QuietTables.Run(
         QuietTables.Of(3, partitions: 8),
         async t =>

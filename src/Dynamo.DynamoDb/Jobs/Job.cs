@@ -47,7 +47,7 @@ internal sealed record JobStep(string Kind, string Id, string Subject, Func<Task
     public Func<bool> Helps { get; init; } = static () => false;
 
     /// <summary>Returns a step that needs no pause.</summary>
-    public static JobStep Of(string kind, string id, string table, Func<Task> run) => new(kind, id, table, async () =>
+    public static JobStep Of(string kind, string id, string name, Func<Task> run) => new(kind, id, name, async () =>
     {
         await run();
         return TimeSpan.Zero;

@@ -13,14 +13,9 @@ internal sealed class PartWorkers(
 {
     private const int MaxFailures = 16;
 
-    // This exceeds the longest time between two checkpoints. A wrong guess only repeats a page.
-    private static readonly TimeSpan StalledAfter = TimeSpan.FromSeconds(45);
-
-    private readonly ConcurrentQueue<TaskPart> _queue = new();
-    private readonly ConcurrentDictionary<int, bool> _tried = [];
+    private readonly HashSet<int> _tried = [];
     private readonly ConcurrentQueue<Exception> _failures = new();
-    private readonly TaskSlots _listing = new(1);
-    private volatile bool _isUnwanted, _isExhausted;
+    private volatile bool _isUnwanted;
 
     /// <summary>The number of parts that the node works on at once.</summary>
     public int Workers { get; init; } = 1;
@@ -30,36 +25,54 @@ internal sealed class PartWorkers(
 
     private INodePort Node => task.Store.Node;
 
+    private bool IsWorking => !_isUnwanted && _failures.Count < MaxFailures;
+
     /// <summary>Works until no part is free. Returns the scan's totals, or null unless all parts are done.</summary>
     public async Task<TaskTotals?> Run(CancellationToken cancel)
     {
-        // Such a node would take every part for stalled.
+        // Such a node would take every claim for expired.
         if (Node.View()?.Clock.IsWrong == true) return null;
-        await Task.WhenAll(Enumerable.Range(0, Workers).Select(_ => Work(cancel)));
-        if (_failures.TryPeek(out var failure)) ExceptionDispatchInfo.Throw(failure);
+        var paces = Enumerable.Range(0, Workers).Select(_ => new JobPace(task.Store, PauseRatio)).ToList();
         var parts = await task.ReadParts(scan);
+        while (IsWorking && Choose(parts) is { IsEmpty: false } queue)
+        {
+            _tried.UnionWith(queue.Select(static part => part.Partition));
+            await Task.WhenAll(paces.Select(pace => Work(queue, pace, cancel)));
+            parts = await task.ReadParts(scan);
+        }
+
+        if (_failures.TryPeek(out var failure)) ExceptionDispatchInfo.Throw(failure);
         return Array.TrueForAll(parts, static part => part.After is null)
             ? TaskTotals.Sum(parts.Select(static part => part.Totals).Append(scan.Totals))
             : null;
     }
 
-    private async Task Work(CancellationToken cancel)
+    // Other nodes' parts are taken a few at a time, because those nodes may be about to claim them.
+    private ConcurrentQueue<TaskPart> Choose(TaskPart[] parts) => new(parts.Where(IsFree)
+        .Select(part => (Part: part, Rank: WorkOwners.RankOf(Node, new PartitionId(part.Partition))))
+        .OrderBy(static choice => choice.Rank).ThenBy(static _ => TableRuntime.NextUInt64())
+        .TakeWhile((choice, i) => choice.Rank == 0 || i < 2 * Workers).Select(static choice => choice.Part));
+
+    // A part's claim is stored with its cursor, so it has no TTL. A retried page can delay its renewal.
+    private bool IsFree(TaskPart part) => part.After is not null && !_tried.Contains(part.Partition)
+        && (part.Holder == Node.Self.Name || JobClaim.IsAbandoned(task.Store, part.Holder, part.At)
+            || (task.Time.GetUtcNow() - part.At).Duration() > 1.5 * JobClaim.Lifetime);
+
+    private async Task Work(ConcurrentQueue<TaskPart> queue, JobPace pace, CancellationToken cancel)
     {
-        var pace = new JobPace(task.Store, PauseRatio);
-        while (!_isUnwanted && _failures.Count < MaxFailures)
+        while (IsWorking && queue.TryDequeue(out var free))
         {
             cancel.ThrowIfCancellationRequested();
-            if (!_queue.TryDequeue(out var part))
-            {
-                if (_isExhausted) return;
-                await _listing.Run(Refill, cancel);
-                continue;
-            }
-
             try
             {
-                if (await Claim(part) is { } claimed)
-                    await Process(claimed, pace, cancel);
+                if (await task.Write(scan, free) is not { } part) continue;
+
+                // The part may have been missing only because the scan has ended.
+                var hasEnded = (await task.Read())?.Scan?.Id != scan.Id;
+                if (hasEnded) _isUnwanted = true;
+                await (hasEnded
+                    ? task.Store.CompareAndSet(task.KeyOf(scan, part), part.Context, null)
+                    : Process(part, pace, cancel));
             }
             catch (ApiException error)
             {
@@ -71,38 +84,6 @@ internal sealed class PartWorkers(
                 if (!await isWanted()) _isUnwanted = true;
             }
         }
-    }
-
-    // Other nodes' parts are taken a few at a time, because those nodes may be about to claim them.
-    private async Task Refill()
-    {
-        if (!_queue.IsEmpty || _isExhausted) return;
-        var free = (await task.ReadParts(scan)).Where(IsFree)
-            .Select(part => (Part: part, Rank: WorkOwners.RankOf(Node, new PartitionId(part.Partition))))
-            .OrderBy(static choice => choice.Rank).ThenBy(static _ => TableRuntime.NextUInt64()).ToList();
-        foreach (var (part, _) in free.TakeWhile((choice, i) => choice.Rank == 0 || i < 2 * Workers))
-        {
-            _tried[part.Partition] = true;
-            _queue.Enqueue(part);
-        }
-
-        _isExhausted = free.Count == 0;
-    }
-
-    private bool IsFree(TaskPart part) => part.After is not null && !_tried.ContainsKey(part.Partition)
-        && (part.Holder == "" || part.Holder == Node.Self.Name
-            || Node.View()?.IsReachable(new NodeId(part.Holder)) == false
-            || (task.Time.GetUtcNow() - part.At).Duration() > StalledAfter);
-
-    private async Task<TaskPart?> Claim(TaskPart free)
-    {
-        if (await task.Write(scan, free) is not { } part) return null;
-
-        // The part may have been missing only because the scan has ended.
-        if ((await task.Read())?.Scan?.Id == scan.Id) return part;
-        _isUnwanted = true;
-        await task.Store.CompareAndSet(task.KeyOf(scan, part), part.Context, null);
-        return null;
     }
 
     // The totals are stored together with the cursor, so no item is counted twice.

@@ -29,6 +29,7 @@ internal sealed class TablePurge(TableStore store, Catalog catalog)
     }
 
     /// <summary>Runs or joins a pass if one is due.</summary>
+    /// <exception cref="TaskSupersededException">The table is back, or another node has taken over.</exception>
     public async Task Run(DeletedTable listed, CancellationToken cancel)
     {
         // Every node queues every table, so most have been purged by the time that their turn comes.
@@ -36,15 +37,7 @@ internal sealed class TablePurge(TableStore store, Catalog catalog)
         if (await store.Read(key) is not { } entry) return;
         var table = DeletedTable.Of(new KeyedValue(key, entry));
         if (!IsDue(table, store.Time.GetUtcNow())) return;
-        try
-        {
-            if (await TryFinish(table, entry, cancel)) return;
-            await TryFinish(table, entry, cancel);
-        }
-        catch (TaskSupersededException)
-        {
-            // The table is back, or another node has taken over.
-        }
+        if (!await TryFinish(table, entry, cancel)) await TryFinish(table, entry, cancel);
     }
 
     // Returns false if the table is large, so that the rest of the pass has been split.

@@ -434,7 +434,11 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
 
     private async Task Expire() => await new ItemExpiry(_intercepted, _catalog).Run(_table, _table.TimeToLive!, default);
 
-    private Task Purge(DeletedTable table) => new TablePurge(_intercepted, _catalog).Run(table, default);
+    private async Task Purge(DeletedTable table)
+    {
+        var error = await Xunit.Record.ExceptionAsync(() => new TablePurge(_intercepted, _catalog).Run(table, default));
+        if (error is not (null or TaskSupersededException)) throw error;
+    }
 
     private async Task<IEnumerable<string>> Indexed(IndexDefinition index)
     {
