@@ -14,6 +14,7 @@ public sealed class InterruptedTransferTests : RecoveryTest, IDisposable
     private readonly DirectoryInfo _root = Directory.CreateTempSubdirectory("dynamo-transfers-");
     private readonly INodePort _port;
     private readonly DirectoryStore _bucket;
+    private S3Settings? _s3;
 
     public InterruptedTransferTests(SweptNode node)
         : base(node)
@@ -119,6 +120,48 @@ public sealed class InterruptedTransferTests : RecoveryTest, IDisposable
         await Run(arn, ahead: TimeSpan.FromMinutes(61));
         Assert.Equal("S3Error", (await Describe(arn)).Text("FailureCode"));
         Assert.True(await Catalog.ListAll(table) is [{ Holds.IsEmpty: true }, { KeepsItems: false }]);
+    }
+
+    [Theory]
+    [InlineData(400, "ExpiredToken", TransferRecord.Export)]
+    [InlineData(400, "ExpiredToken", TransferRecord.Import)]
+    [InlineData(409, "OperationAborted", TransferRecord.Export)]
+    [InlineData(409, "OperationAborted", TransferRecord.Import)]
+    public async Task A_transfer_survives_a_transient_S3_error(int status, string code, string kind)
+    {
+        await using var server = new FlakyS3(_bucket, status, code);
+        _s3 = await server.Start();
+        if (kind == TransferRecord.Import)
+        {
+            var (arn, table) = await Import(Lines);
+            Assert.Equal("COMPLETED", (await Finish(arn)).Text("ImportStatus"));
+            Assert.Equal(40, await Count(table));
+        }
+        else
+        {
+            var table = await RecoverableTable();
+            await PutAll(table, "1");
+            var export = await Finish(await Export(table));
+            Assert.Equal("COMPLETED", export.Text("ExportStatus"));
+            var items = await TransferCluster.ReadExport(_bucket, export.Text("ExportManifest"));
+            Assert.EndsWith(string.Concat(Keys.Select(key => $" {key}=1")), items, StringComparison.Ordinal);
+        }
+
+        Assert.InRange(server.Failures, 2, int.MaxValue);
+
+        // Repeats the steps as the runner would.
+        async Task<JsonElement> Finish(string arn)
+        {
+            for (var step = 0; step < 20; step++)
+            {
+                Assert.True(await Xunit.Record.ExceptionAsync(() => Run(arn)) is null or ObjectStoreException);
+                foreach (var backup in await Catalog.ListAll(arn.Split('/')[1]))
+                    if (backup is { Transfer.Fills: false, Filling: not null })
+                        await TableCopy.Run(Node.Service, backup, default);
+            }
+
+            return await Describe(arn);
+        }
     }
 
     [Fact]
@@ -241,7 +284,7 @@ public sealed class InterruptedTransferTests : RecoveryTest, IDisposable
     private DynamoDbService ServiceOn(INodePort port, TimeSpan ahead = default) =>
         new(port, new FastClock(ahead), NullLogger.Instance, InterceptedNode.Timeout)
         {
-            Objects = new ObjectStorage(new S3Settings(new Uri(_root.FullName)), TimeProvider.System),
+            Objects = new ObjectStorage(_s3 ?? new S3Settings(new Uri(_root.FullName)), TimeProvider.System),
             Store = { Limits = new JobLimits(PageSize: 5, SmallTableItems: 1) },
         };
 
