@@ -211,21 +211,102 @@ public sealed class OffsiteCommandTests : TableCopyFixture
             await Protect(lost);
         }
 
-        // A timeline with a recent restore point counts as in use.
-        var store = new DirectoryStore(Location);
-        var old = new Timeline(store, await Timeline.Choose(store, null, default), null, default);
-        foreach (var commit in await old.ListCommits())
-        {
-            await old.Delete(commit.Name());
-            await old.PutCommit(commit with { Time = commit.Time.AddDays(-1) });
-        }
-
+        var old = await AgeTimeline();
         await using var rebuilt = await StartCluster();
         if (isRestored) Exits(0, await Restore(rebuilt));
         else await CreateFilled(rebuilt);
         await Protect(rebuilt);
         var deletion = Exits(isRestored ? 0 : 1, await OnStorage("delete", "--timeline", old.Id, "--force"));
         Assert.Equal(!isRestored, deletion.Error.Contains("lacks orders"));
+    }
+
+    [Fact]
+    public async Task A_table_from_an_earlier_restore_point_does_not_replace_the_last_copy()
+    {
+        await using var staging = await StartCluster();
+        await using (var lost = await StartCluster())
+        {
+            await CreateFilled(lost);
+            await Protect(lost);
+            Exits(0, await Restore(staging));
+            await Put(lost, 2, "paid");
+            await Protect(lost);
+        }
+
+        var old = await AgeTimeline();
+        await Protect(staging);
+        Assert.Contains("lacks orders", Exits(1, await OnStorage("delete", "--timeline", old.Id, "--force")).Error);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Only_the_cluster_that_wrote_the_last_copy_replaces_it_without_a_restore(bool isClone)
+    {
+        await using var cluster = await StartCluster();
+        await CreateFilled(cluster);
+        await Protect(cluster);
+        var store = cluster["node1"].Tables!.Store;
+        var cloned = (await OffsiteState.Read(store))! with { IsStopped = true };
+        await Protect(cluster);
+        Exits(0, await Run(cluster, "offsite", "stop"));
+        var stopped = (await store.Read(OffsiteState.Key))!;
+        if (isClone) await store.CompareAndSet(OffsiteState.Key, stopped.Context, StoredJson.Encode(cloned));
+        await Protect(cluster);
+
+        await AgeTimeline(cloned.Timeline);
+        var deletion = Exits(isClone ? 1 : 0, await OnStorage("delete", "--timeline", cloned.Timeline, "--force"));
+        Assert.Equal(isClone, deletion.Error.Contains("lacks orders"));
+    }
+
+    [Fact]
+    public async Task An_image_replaces_the_last_copy_of_a_bucket_only_if_it_has_its_keys()
+    {
+        await using (var lost = await StartCluster(data: "lost"))
+            await WriteAndUpload(lost, "ann");
+        Exits(0, await OnStorage("fetch", "--to", PathOf("fetched")));
+        string[] delete = ["delete", "--timeline", (await AgeTimeline()).Id, "--force"];
+
+        await using var rebuilt = await StartCluster(data: "rebuilt");
+        await WriteAndUpload(rebuilt, "bob");
+        Assert.Contains("lacks keys of default/carts", Exits(1, await OnStorage(delete)).Error);
+        Exits(0, await Copy(PathOf("fetched"), rebuilt, "--all-types"));
+        await WriteAndUpload(rebuilt, "eve");
+        Exits(0, await OnStorage(delete));
+
+        async Task WriteAndUpload(EmbeddedCluster cluster, string key)
+        {
+            await Write(cluster, "carts", key, "milk");
+            await Protect(cluster);
+            Exits(0, await Run(cluster, "backup", "--all", "--to", PathOf(key), "--offsite", Location));
+        }
+    }
+
+    [Fact]
+    public async Task Pruning_names_a_deleted_table_instead_of_removing_its_last_copy()
+    {
+        await using (var cluster = await StartCluster())
+        {
+            await Protect(cluster);
+            await Sdk(cluster).CreateTableAsync("carts", [new("id", "HASH")], [new("id", "S")], new(1, 1));
+            await Protect(cluster);
+            await Sdk(cluster).DeleteTableAsync("carts");
+            await Protect(cluster);
+        }
+
+        var before = Objects("*");
+        string[] prune = ["prune", "--before", OffsiteCommit.Show(DateTimeOffset.UtcNow), "--force"];
+        Assert.Contains("carts (deleted after ", Exits(1, await OnStorage(prune)).Error);
+        Assert.Equal(before, Objects("*"));
+        Assert.Contains("carts", Exits(0, await OnStorage([.. prune, "--abandon-tables"])).Text);
+    }
+
+    [Fact]
+    public async Task A_lost_marker_is_reported_but_does_not_fail_the_verification()
+    {
+        await using (var cluster = await StartCluster()) await Protect(cluster);
+        Directory.Delete(Path.Combine(Location, "timelines"), recursive: true);
+        Assert.Contains("/timelines/", Exits(0, await OnStorage("verify")).Text);
     }
 
     [Fact]
@@ -301,6 +382,20 @@ public sealed class OffsiteCommandTests : TableCopyFixture
         });
 
         Assert.Contains("stopped or restarted", Exits(1, await waiting).Error);
+    }
+
+    // A timeline with a recent restore point counts as in use.
+    private async Task<Timeline> AgeTimeline(string? id = null)
+    {
+        var store = new DirectoryStore(Location);
+        var old = new Timeline(store, await Timeline.Choose(store, id, default), null, default);
+        foreach (var commit in await old.ListCommits())
+        {
+            await old.Delete(commit.Name());
+            await old.PutCommit(commit with { Time = commit.Time.AddDays(-1) });
+        }
+
+        return old;
     }
 
     private async Task Protect(EmbeddedCluster cluster)

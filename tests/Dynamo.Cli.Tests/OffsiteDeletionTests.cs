@@ -14,9 +14,10 @@ public sealed class OffsiteDeletionTests : TableCopyFixture
         var location = Directory.CreateDirectory(PathOf("offsite")).FullName;
         var store = new DirectoryStore(location);
         var old = await CreateTimeline(store, DateTimeOffset.UnixEpoch);
-        var newer = await CreateTimeline(store, DateTimeOffset.UnixEpoch.AddDays(1));
+        var newer = await CreateTimeline(store, DateTimeOffset.UnixEpoch.AddDays(1), new(old.Id, 3));
         var name = await newer.List(prefix).SingleAsync();
         List<string> line = ["offsite", "delete", "--from", location, "--timeline", old.Id, "--force"];
+        line.Add("--abandon-buckets");
         if (abandons) line.Add("--abandon-tables");
 
         File.Move(Path.Combine(location, newer.Id, name), PathOf("moved"));
@@ -30,14 +31,15 @@ public sealed class OffsiteDeletionTests : TableCopyFixture
         Task<ToolRun> Delete() => ToolRun.With(new Dictionary<string, string>(), [.. line]);
     }
 
-    private static async Task<Timeline> CreateTimeline(DirectoryStore store, DateTimeOffset time)
+    private static async Task<Timeline> CreateTimeline(
+        DirectoryStore store, DateTimeOffset time, TimelineEnd? continues = null)
     {
         var timeline = new Timeline(store, await Timeline.Create(store, null, default), null, default);
         var head = await timeline.Put(Timeline.GroupOf(1, "id"), new RowPack().Content);
         string? name = null;
         for (var round = 2; round <= 3; round++)
         {
-            var manifest = new OffsiteManifest(round, time, name, []);
+            var manifest = new OffsiteManifest(round, time, name, []) { Continues = continues };
             manifest.Changed["id"] = new(Orders, "") { Base = new(1, 0) { Head = head } };
             name = await timeline.Put(Timeline.GroupOf(round, "manifest"), TableCodec.Serialize(manifest));
         }

@@ -89,7 +89,7 @@ public sealed class JobRunnerTests
         {
             var owners = new WorkOwners(OffsiteState.Key);
             foreach (var owner in (owners with { Count = 3 }).Reachable(t.Service.Node))
-                t.Simulator.Kill(t.Simulator.Nodes.Single(node => node.Id == owner));
+                t.Simulator.Kill(t.Simulator.Nodes.Single(node => node.Name == owner));
             await t.Cluster.Delay(15 * Second);
             var survivors = t.Simulator.Nodes.Select(static node => node.Layer).OfType<TableProcess>();
             return Assert.Single(survivors, process => owners.IsLedBy(process.Service.Node));

@@ -155,6 +155,36 @@ public sealed class OffsiteFaultTests(ITestOutputHelper output)
     });
 
     [Fact]
+    public void Pruning_spares_the_point_of_a_running_restore() => Run(async () =>
+    {
+        await _operator.Protect();
+        var early = await Status();
+        await BackUpAndLose();
+        var storage = Bucket.Connect(time: null).Open(Bucket.Settings.Location);
+        var timeline = await Timeline.Open(storage, early.Timeline!, keys: null, default);
+        Bucket.Rejects = (_, key) => key.Contains(_leftId) ? ObjectFault.Unavailable : null;
+        var restore = _operator.Restore(null, early.RestorePoint!.Value);
+        await _cluster.Until(async () => await _operator.Tables() is [_, ..]);
+        Bucket.Rejects = static (_, _) => null;
+
+        var error = await Assert.ThrowsAsync<OffsiteException>(Prune);
+        Assert.Contains("running restore", error.Message);
+        Assert.Null((await restore).Error);
+        await Prune();
+
+        Task Prune() => OffsitePruning.Run(timeline, DateTimeOffset.MaxValue);
+    });
+
+    [Fact]
+    public void A_restore_works_with_read_only_credentials() => Run(async () =>
+    {
+        await BackUpAndLose();
+        Bucket.Rejects = static (verb, _) => verb == "write" ? ObjectFault.AccessDenied : null;
+        Assert.Null((await Restore()).Error);
+        await Expect(All);
+    });
+
+    [Fact]
     public void A_catch_up_round_continues_after_a_restart() => Run(async () =>
     {
         await _operator.Protect();
@@ -224,7 +254,7 @@ public sealed class OffsiteFaultTests(ITestOutputHelper output)
             var states = (await Service.Store.List("offsite"))
                 .Select(static row => System.Text.Encoding.UTF8.GetString(row.Found.Siblings[0].Value!.Body.Span));
             Assert.DoesNotMatch(
-                "copy|checkpoint|idle_until|wanted_round|lineage|disabled_ttl|skips_damaged",
+                "continues|holds|copy|checkpoint|idle_until|wanted_round|lineage|disabled_ttl|skips_damaged",
                 string.Join(' ', Bucket.Objects.Keys.Concat(states)));
         },
         level: 10);

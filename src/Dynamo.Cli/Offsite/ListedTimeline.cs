@@ -36,10 +36,6 @@ internal sealed record ListedTimeline(
         _ => $"{bytes / 1024.0:0.0} KiB",
     };
 
-    /// <summary>Returns whether it protects a table, or a restored copy with the same name.</summary>
-    public bool Protects(ListedTable table) => Tables.Exists(own => own.Name == table.Name && own.BaseBytes is not null
-        && OffsiteRestoreState.LineageOf(own.Id) == OffsiteRestoreState.LineageOf(table.Id));
-
     public string?[] Describe() =>
     [
         $"timeline {Id}",

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Dynamo.Cli.Commands;
 using Dynamo.DynamoDb;
 
 namespace Dynamo.Cli.Offsite;
@@ -10,6 +11,11 @@ internal sealed partial class OffsiteCommand
     private static readonly TimeSpan InUseFor = TimeSpan.FromHours(1);
 
     private readonly Option<string?> _keyFile = OffsiteLocation.KeyFileOption();
+
+    private readonly Option<bool> _abandon = new("--abandon-tables")
+    {
+        Description = "Also give up the tables that only the deleted backups have.",
+    };
 
     private DocumentedCommand List() => OnStorage(
         "list", "List the timelines, with their tables, restore points and images.", "", [_keyFile],
@@ -37,11 +43,13 @@ internal sealed partial class OffsiteCommand
                 name => new { Name = name, Newest = verifier.Restorable.GetValueOrDefault(name)?.Time });
             var affected = verifier.Damage.Count == 0 || newest == last ? [] : tables;
             verifier.Damage.UnionWith(timeline.Bypassed);
-            var points = verifier.Intact.Count;
+            var (points, lostMarker) = (verifier.Intact.Count, timeline.LostMarker);
             Print(
-                parse, new { points, Newest = newest?.Time, images, unprotected, verifier.Damage, tables },
+                parse,
+                new { points, Newest = newest?.Time, images, unprotected, verifier.Damage, tables, lostMarker },
                 [
                     .. verifier.Damage,
+                    lostMarker is null ? null : $"{lostMarker} Only versions before 0.9.0 need it.",
                     $"Intact restore points: {points}. Intact images: {images}.",
                     verifier.Advice,
                     .. affected.Select(static table => table.Newest is { } time
@@ -82,10 +90,11 @@ internal sealed partial class OffsiteCommand
     private DocumentedCommand Delete()
     {
         var force = new Option<bool>("--force") { Description = "Confirm that its backups are given up." };
-        var abandon = new Option<bool>("--abandon-tables") { Description = "Also give up tables that only it has." };
+        var buckets = new Option<bool>("--abandon-buckets") { Description = "Also give up keys that only it has." };
+        var storeKeys = EncryptionCommands.KeyFileOption("The key file, if the nodes in the images are encrypted.");
         return OnStorage(
             "delete", "Delete a timeline that a newer one has replaced.", " --timeline 5f0c2a9be17d4c36 --force",
-            [_timeline, force, abandon, _keyFile], async (parse, location, cancel) =>
+            [_timeline, force, _abandon, buckets, _keyFile, storeKeys], async (parse, location, cancel) =>
             {
                 if (parse.GetValue(_timeline) is not { } id || !parse.GetValue(force))
                     throw new CommandFailure(
@@ -100,25 +109,28 @@ internal sealed partial class OffsiteCommand
                 if ((old.Newest is not null && !all.Exists(other => other.NewestComplete > old.Newest))
                     || (old.Images is [.., var last] && !all.Exists(other => other.Images.LastOrDefault() > last)))
                     throw new CommandFailure(ExitCode.Failure, $"{id} has the newest restore point or image.");
-                var (newest, abandons) = (all.MaxBy(static other => other.NewestComplete)!, parse.GetValue(abandon));
-                if (!abandons) RequireTables(old, newest);
+                var abandons = parse.GetValue(_abandon);
                 var replacement = new ReplacementCheck(location, allowsMissingKey: abandons, cancel);
-                if (old.Newest is not null) await replacement.RequireIntactPoint(newest.Id);
+                if (old.Newest is not null)
+                {
+                    var newer = all.Where(other => other.NewestComplete > old.Newest)
+                        .OrderByDescending(static other => other.NewestComplete).Select(static other => other.Id);
+                    await replacement.RequireIntactPoint(
+                        abandons ? newer.First() : await replacement.FindSuccessor(id, newer));
+                }
+
                 if (old.Images.Count > 0)
-                    await replacement.RequireIntactImage(all.MaxBy(static other => other.Images.LastOrDefault())!.Id);
-                await new Timeline(location.Store, id, key: null, cancel).DeleteAll();
+                {
+                    var newest = all.MaxBy(static other => other.Images.LastOrDefault())!.Id;
+                    await replacement.RequireIntactImage(newest);
+                    if (!parse.GetValue(buckets)) await replacement.RequireKeys(id, newest, parse.KeyFile(storeKeys));
+                }
+
+                var names = new Timeline(location.Store, id, key: null, cancel);
+                await RestoreHold.RequireNone(names, long.MaxValue);
+                await names.DeleteAll();
                 return Print(parse, new { Deleted = id }, $"The timeline {id} is deleted.");
             });
-    }
-
-    private static void RequireTables(ListedTimeline old, ListedTimeline newest)
-    {
-        if ((old.Error ?? newest.Error) is { } error) throw new CommandFailure(ExitCode.Failure, error);
-        if (old.Tables.FindAll(table => !newest.Protects(table)) is not [_, ..] lost) return;
-        throw new CommandFailure(
-            ExitCode.Failure,
-            $"The newest timeline lacks {string.Join(", ", lost.Select(static table => table.Name))}; another table "
-            + "with the same name does not count. Restore these tables first, or pass --abandon-tables.");
     }
 
     private DocumentedCommand Prune()
@@ -133,7 +145,7 @@ internal sealed partial class OffsiteCommand
         };
         return OnStorage(
             "prune", "Delete old restore points and images, even if the storage is full.",
-            " --before 2026-05-04T00:00Z --force", [before, force, _timeline, _keyFile],
+            " --before 2026-05-04T00:00Z --force", [before, force, _abandon, _timeline, _keyFile],
             async (parse, location, cancel) =>
             {
                 if (!parse.GetValue(force))
@@ -145,8 +157,11 @@ internal sealed partial class OffsiteCommand
                     throw new CommandFailure(
                         ExitCode.Usage, $"--before is in the future. The time is now {OffsiteCommit.Show(now)}.");
                 var (timeline, time) = (await location.Open(parse.GetValue(_timeline), cancel), parse.GetValue(before));
-                var (points, images) = await OffsitePruning.Run(timeline, time!.Value);
-                return Print(parse, new { points, images }, $"Deleted restore points: {points}. Images: {images}.");
+                var (points, images, tables) =
+                    await OffsitePruning.Run(timeline, time!.Value, parse.GetValue(_abandon));
+                return Print(
+                    parse, new { points, images, tables }, $"Deleted restore points: {points}. Images: {images}.",
+                    tables is [] ? null : $"Abandoned tables: {string.Join(", ", tables)}.");
             });
     }
 

@@ -242,7 +242,7 @@ internal sealed partial class OffsiteCommand(Session session)
                 done.Skipped is [] ? null : $"These tables are NOT restored: {string.Join(", ", done.Skipped)}.",
                 damaged is [] ? null : $"These tables are damaged, and NOT restored: {string.Join(", ", damaged)}. "
                     + "'dynamo offsite verify' finds the newest intact restore point of each.",
-                "NOT restored: buckets, journals, stream records, table backups and replicas in other regions.",
+                "NOT restored: buckets, journals, stream records, triggers, table backups and other regions' replicas.",
                 request.EnablesTtl || disabledTtl is [] ? null
                     : $"TTL is disabled in {string.Join(", ", withoutTtl ?? ["the restored tables"])}.",
                 "To protect these tables, run 'dynamo offsite start' and 'dynamo offsite wait'.");

@@ -115,6 +115,7 @@ internal sealed class ArchiveRound(
         var manifest = new OffsiteManifest(_round, _time, previous?.Name, packs)
         {
             Cluster = Offsite.IsExtended ? $"{service.Node.Founding.ClusterId} in {service.Region.Name}" : null,
+            Continues = state.Continues,
         };
         var cost = changed.Count + (last?.ChangedInAll ?? 0);
         manifest = cost > 4 * tables.Count || state.Damage is not null

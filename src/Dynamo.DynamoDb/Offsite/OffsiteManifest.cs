@@ -23,7 +23,14 @@ internal sealed record OffsiteManifest(long Round, DateTimeOffset Time, string? 
     /// <summary>The id and region of the cluster, for operators; from level 11.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public string? Cluster { get; init; }
+
+    /// <summary>The same cluster's previous timeline, unless it has lost data since; from level 11.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public TimelineEnd? Continues { get; init; }
 }
+
+/// <summary>A timeline's id, and the last of its rounds that a cluster has committed.</summary>
+internal sealed record TimelineEnd(string Id, long Round);
 
 /// <summary>An object with changes, and the number of log pages that it has of each table, by id.</summary>
 internal sealed record ChangePack(string Name, Dictionary<string, long> Pages);

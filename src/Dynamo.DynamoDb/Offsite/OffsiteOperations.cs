@@ -96,6 +96,9 @@ internal sealed class OffsiteOperations(ApiCall call)
         {
             Retention = Offsite.Settings.Retention,
             Addresses = Offsite.Addresses,
+            Continues = !Offsite.IsExtended || last?.Generation != clock.Generation ? null
+                : last.Point is null ? last.Continues
+                : new TimelineEnd(last.Timeline, last.Commit!.Round),
         };
 
         // The jobs of an ended timeline keep storing their errors, so only another timeline is a conflict.

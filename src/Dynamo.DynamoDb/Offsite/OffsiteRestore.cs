@@ -13,6 +13,8 @@ internal sealed class OffsiteRestore(DynamoDbService service, TableStore store, 
 
     private Catalog Catalog => service.Catalog;
 
+    private RestoreHold Hold => field ??= new(service, _state, cancel);
+
     /// <summary>Continues the restore, if there is one. Returns whether it is unfinished.</summary>
     public static async Task<bool> Run(DynamoDbService service, CancellationToken cancel)
     {
@@ -41,6 +43,7 @@ internal sealed class OffsiteRestore(DynamoDbService service, TableStore store, 
         if (_state.Stage != OffsiteRestoreStage.Discarding) return;
         await DiscardExcept([]);
         await Save(_state with { Stage = OffsiteRestoreStage.Failed });
+        await Hold.Release();
     }
 
     private async Task Fill()
@@ -50,6 +53,7 @@ internal sealed class OffsiteRestore(DynamoDbService service, TableStore store, 
             .Count(table => !table.IsDeleting && table.Filling?.Id == _state.Request.Id) < _state.Tables)
             throw new OffsiteException("One of its tables was deleted, or another has taken its name.");
         var timeline = await Open();
+        await Hold.Renew();
         OffsitePoint? point = null;
         try
         {
@@ -118,6 +122,7 @@ internal sealed class OffsiteRestore(DynamoDbService service, TableStore store, 
         if (_state.Stage == OffsiteRestoreStage.Loading) await Load(timeline, point, isRetry);
         if (_state.Stage != OffsiteRestoreStage.Activating) return;
         foreach (var (id, target) in _targets) await Activate(target, point.Round.Tables[id].Decode());
+        await Hold.Release();
         await Save(_state with { Stage = OffsiteRestoreStage.Done });
         service.Jobs.Wake();
     }
@@ -165,6 +170,7 @@ internal sealed class OffsiteRestore(DynamoDbService service, TableStore store, 
             if (step < steps.Count && bytes < MaxBufferedBytes && count < 4 * store.Limits.SmallTableItems) continue;
             await Flush(writers.Values);
             await Save(_state with { Step = step, NextObject = next, Rows = _state.Rows + count });
+            await Hold.Renew();
             (count, bytes) = (0, 0);
 
             // The job counts as failing until a step ends.

@@ -50,6 +50,8 @@ internal sealed record OffsiteRestoreRequest(string Id, string From)
 internal sealed record OffsiteRestoreState(
     OffsiteRestoreRequest Request, string Timeline, OffsiteCommit Commit, long Generation)
 {
+    private const int HalfId = 18;
+
     public static readonly Key Key = TableStore.KeyOf("offsite", "restore");
 
     public OffsiteRestoreStage Stage { get; init; }
@@ -79,12 +81,15 @@ internal sealed record OffsiteRestoreState(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public Dictionary<string, string>? DisabledTtl { get; init; }
 
-    /// <summary>Whether the new ids keep the <see cref="LineageOf"/> their sources; from level 11.</summary>
+    /// <summary>Whether the new ids start with the <see cref="LineageOf"/> their sources; from level 11.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool KeepsLineage { get; init; }
 
-    /// <summary>Returns the first half of a table's id, which only its restored copies share.</summary>
-    public static string LineageOf(string id) => id[..(id.Length / 2)];
+    /// <summary>Returns the first half of the id of every copy of a table from one restore point.</summary>
+    public static string LineageOf(OffsiteCommit point, string sourceId) => IdOf(point.Hash + sourceId)[..HalfId];
+
+    /// <summary>Returns an id that is derived from a string.</summary>
+    public static string IdOf(string seed) => $"{new Guid(SHA256.HashData(Encoding.UTF8.GetBytes(seed))[..16])}";
 
     public bool HasEnded() => Stage is OffsiteRestoreStage.Done or OffsiteRestoreStage.Failed;
 
@@ -97,8 +102,8 @@ internal sealed record OffsiteRestoreState(
 
     private TableDefinition Define(TableDefinition source)
     {
-        var id = new Guid(SHA256.HashData(Encoding.UTF8.GetBytes(Request.Id + source.Id)).AsSpan(0, 16)).ToString();
-        if (KeepsLineage && source.Id.Length == id.Length) id = LineageOf(source.Id) + id[(id.Length / 2)..];
+        var id = IdOf(Request.Id + source.Id);
+        if (KeepsLineage) id = LineageOf(Commit, source.Id) + id[HalfId..];
         return source.WithoutHistory().WithId(id) with
         {
             Name = Request.As ?? source.Name,

@@ -36,7 +36,8 @@ internal static class OffsiteRetention
         try
         {
             var points = OffsitePoint.Among(await timeline.ListCommits());
-            if (FirstRetained(service, points, state.Point, retention) is { } first)
+            if (FirstRetained(service, points, state.Point, retention) is { } first
+                && await RestoreHold.Find(timeline, first.Round) is null)
             {
                 Invariant.Holds(first.Round < state.Point.Round, "Retention keeps the verified restore point.");
                 var round = (await OffsitePoint.Read(timeline, first)).Round;
@@ -86,6 +87,7 @@ internal static class OffsiteRetention
 
         // The commits go first, so that none remains whose objects are missing.
         await timeline.DeleteBefore(OffsiteCommit.PrefixOf(null), round.Manifest.Round + 1);
+        await timeline.DeleteBefore(RestoreHold.Prefix, round.Manifest.Round + 1);
         await timeline.DeleteBefore(
             "data/", round.Floor,
             name => snapshots.Contains(name) || bases.Contains(name[..(name.LastIndexOf('-') + 1)]));

@@ -66,6 +66,10 @@ internal sealed record OffsiteState(string Timeline, string Location, long Gener
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public string? Checkpoint { get; init; }
 
+    /// <summary>The same cluster's previous timeline, unless it has lost data since; from level 11.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public TimelineEnd? Continues { get; init; }
+
     public long NextRound() => (Commit?.Round ?? 0) + 1;
 
     public static async Task<OffsiteState?> Read(TableStore store) =>

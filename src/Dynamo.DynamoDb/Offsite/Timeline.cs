@@ -29,7 +29,10 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
     /// <summary>Whether keys, manifests and snapshots are stored twice.</summary>
     public bool KeepsCopies { get; set; }
 
-    /// <summary>The reports of the damaged objects that reads have done without.</summary>
+    /// <summary>The report of a damaged marker, or null. Its nonce is lost with it, so it cannot be repaired.</summary>
+    public string? LostMarker { get; private init; }
+
+    /// <summary>The reports of the other damaged objects that reads have done without.</summary>
     public IEnumerable<string> Bypassed =>
         _damageAtOpen.Concat(_readFromCopies.Values).Select(static damage => damage.Message);
 
@@ -67,6 +70,7 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
     public static async Task<Timeline> Open(IObjectStore store, string id, KeyFile? keys, CancellationToken cancel)
     {
         Marker marker;
+        string? lostMarker = null;
         List<DamagedObjectException> bypassed = [];
         try
         {
@@ -76,7 +80,7 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
         catch (DamagedObjectException damage)
         {
             if (!await HasBackups(store, id, cancel)) throw;
-            bypassed.Add(damage);
+            lostMarker = damage.Message;
 
             // Deleting objects must not make a reader with a key accept plaintext.
             var hasKeys = await store.List($"{id}/keys/", cancel).AnyAsync(cancel);
@@ -88,7 +92,7 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
         if (marker.Format != Format)
             throw new OffsiteException($"The timeline {id} has format {marker.Format}, which needs a later version.");
         var key = marker.Encrypted ? await TimelineKey.Read(store, id, keys, bypassed.Add, cancel) : null;
-        return new Timeline(store, id, key, cancel) { _damageAtOpen = bypassed };
+        return new Timeline(store, id, key, cancel) { _damageAtOpen = bypassed, LostMarker = lostMarker };
     }
 
     /// <summary>Returns the start of the names of objects that are deleted together.</summary>
@@ -141,6 +145,10 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
     /// <summary>Returns the names with a prefix, in any order.</summary>
     public IAsyncEnumerable<string> List(string prefix) =>
         store.List($"{id}/{prefix}", cancel).Select(found => found.Key[(id.Length + 1)..]);
+
+    /// <summary>Returns the names with a prefix whose objects were written within some time.</summary>
+    public IAsyncEnumerable<string> ListRecent(string prefix, TimeSpan age) => store.List($"{id}/{prefix}", cancel)
+        .Where(found => store.Time.GetUtcNow() - found.Modified < age).Select(found => found.Key[(id.Length + 1)..]);
 
     public Task Delete(string name) => store.Delete($"{id}/{name}", cancel);
 

@@ -107,10 +107,12 @@ internal sealed class OffsiteRun
         _bucket.FaultRate = Random.Chance(0.5) ? 0.02 : 0;
         _bucket.Misreads = _ => Random.Chance(_bucket.FaultRate);
         if (Random.Chance(0.2)) StartWithin(Duration / 2, 1, FillAndPrune);
+        else if (Simulator.Environment.Seed % 4 == 0) ArchiveBases();
         StartWithin(Duration, Simulator.Environment.Operations, _ledger.RunOne);
         StartWithin(Duration, 5, _operator.IssueCommand);
         Simulator.After(Random.Below((int)(3 * Duration)), () => _bucket.DownUntil = _cluster.Now + (4 * Second));
         Simulator.Run(Duration);
+        _bucket.Archived.Clear();
         var lastPauseEnd = Simulator.Nodes.Max(static node => node.PausedUntil);
         _faults.HealAll();
         return Random.Chance(0.5) ? null
@@ -121,6 +123,10 @@ internal sealed class OffsiteRun
                 ?? Await("the last restore point", Random.Chance(0.4) ? LoseData : IdleAndProtect);
     }
 
+    // Only the name of a base contains a table's id, which has four hyphens.
+    private void ArchiveBases() =>
+        _bucket.Archived.UnionWith(_bucket.Objects.Keys.Where(static key => key.Count('-') == 6));
+
     private async Task FillAndPrune()
     {
         _bucket.Capacity = _bucket.Objects.Count;
@@ -128,7 +134,11 @@ internal sealed class OffsiteRun
         _bucket.Capacity = int.MaxValue;
         var store = _bucket.Connect(time: null).Open(_bucket.Settings.Location);
         foreach (var id in await Timeline.ListIds(store, default))
-            await OffsitePruning.Run(await Timeline.Open(store, id, keys: null, default), _ledger.PickTime());
+        {
+            var timeline = await Timeline.Open(store, id, keys: null, default);
+            if (await RestoreHold.Find(timeline, long.MaxValue) is null)
+                await OffsitePruning.Run(timeline, _ledger.PickTime(), abandonsTables: true);
+        }
     }
 
     // Rounds are skipped in the pause, and must begin again for the write.

@@ -119,7 +119,11 @@ internal sealed class SimulatedBucket(TableCluster cluster)
             await bucket.Request(time);
             var listed = bucket.Objects.Where(stored => stored.Key.StartsWith(prefix, StringComparison.Ordinal))
                 .OrderBy(stored => bucket.SortsListings ? 0 : StableHash.Of(stored.Key)).ToList();
-            foreach (var (key, found) in listed) yield return new StoredObject(key, found.Content.Length, "", default);
+            foreach (var (key, found) in listed)
+            {
+                var modified = DateTimeOffset.UnixEpoch + TimeSpan.FromMicroseconds(Epoch + found.At);
+                yield return new StoredObject(key, found.Content.Length, "", modified);
+            }
         }
     }
 }
