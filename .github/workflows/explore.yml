@@ -37,6 +37,17 @@ jobs:
           global-json-file: global.json
       - run: dotnet test -c Release tests/Dynamo.Simulation.Tests --filter Schedule=Nightly
 
+  models:
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-dotnet@v4
+        with:
+          global-json-file: global.json
+      - run: sudo apt-get update && sudo apt-get install --yes spin
+      - run: ./build.sh models
+
   chaos:
     name: chaos ${{ matrix.options }}
     strategy:

@@ -2,11 +2,12 @@
  * One CASPaxos register on three voters. One row is corrupted, and the next epoch copies the key from a majority of
  * the sealed voters. A lost disk is a voter that takes no further step, which every interleaving includes.
  *
- *   spin -run tests/models/corrupt-row.pml                 no errors
- *   spin -DVARIANT=N -run tests/models/corrupt-row.pml     an assertion fails:
- *     1  the row is replaced with any peer's copy
- *     2  the row is rebuilt with its accepted ballot, but without its promise
- *     3  a source offers the corrupt row as missing
+ * ./build.sh models runs the lines below.
+ *
+ *   holds: VARIANT=0
+ *   fails: VARIANT=1    the row is replaced with any peer's copy
+ *   fails: VARIANT=2    the row is rebuilt with its accepted ballot, but without its promise
+ *   fails: VARIANT=3    a source offers the corrupt row as missing
  */
 #ifndef VARIANT
 #define VARIANT 0

@@ -12,6 +12,8 @@ const string Usage = """
           The last line is "N passed, N failed, N skipped"; the exit code is 0 when nothing failed.
       ./build.sh explore [--minutes 10] [--profile consistent,transactions,...]
           Builds, simulates random seeds of every profile, and prints the command that reproduces each failure.
+      ./build.sh models
+          Checks the protocol models in tests/models, and that each planted bug fails them. It needs Spin, GCC and Bash.
       ./build.sh up [--nodes 3] [--http 8098] [--dynamodb 8000] [--data ./data] [--embedded] [...]
           Builds, starts a cluster on this machine and prints a line that begins "ready:" once it can be used.
           Node i serves HTTP on port http + i - 1. Ctrl-C or SIGTERM stops all of it.
@@ -43,6 +45,11 @@ switch (verb)
         return TestVerb.Run(args[1..]);
     case "explore":
         return ProgramLauncher.Start("tests/Dynamo.Simulation.Tests/Dynamo.Simulation.Tests.csproj", args);
+    case "models" when args.Length > 1 || OperatingSystem.IsWindows():
+        Console.Error.WriteLine("The models command takes no arguments, and does not run on Windows.");
+        return 2;
+    case "models":
+        return ForegroundProcess.Run([], Repository.At("tests/models/check"));
     case "up":
         return UpVerb.Run(args[1..]);
     case "chaos":
