@@ -24,12 +24,8 @@ internal static class FinishedDatabase
     public static void VerifyAndSync(string path, DataKey? key = null)
     {
         Checkpoint(path, key);
-        var result = Use(path, key, static database =>
-        {
-            using var check = new Statement(database.Handle, "PRAGMA quick_check(1)");
-            return check.Step() ? check.Text(0) : "no result";
-        });
-        if (result != "ok") throw new IOException($"{path} is damaged: {result.ReplaceLineEndings(" ")}");
+        if (Use(path, key, static database => database.FindDamagedPage()) is { } damage)
+            throw new IOException($"{path} is damaged: {damage}");
         DiskSync.File(path);
         DiskSync.ParentOf(path);
     }

@@ -70,8 +70,8 @@ internal static class ImageEndpoint
         for (var at = 0L; at < image.Bytes; at += chunk)
         {
             var bytes = image.Read(at, (int)Math.Min(chunk, image.Bytes - at));
-            ImageWireFormat.Hash(bytes.Span, hash);
             var hashOffset = at / chunk * ImageWireFormat.HashBytes;
+            if (hashOffset < knownHashes.Length) ImageWireFormat.Hash(bytes.Span, hash);
             var isKnown = hashOffset < knownHashes.Length && knownHashes.Span.Slice((int)hashOffset, ImageWireFormat.HashBytes).SequenceEqual(hash);
             if (isKnown) unchanged++;
             var logPressure = (image as ILiveImage)?.MeasureLogPressure() ?? 0;

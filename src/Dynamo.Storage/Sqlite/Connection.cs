@@ -13,6 +13,8 @@ internal class Connection : IDisposable
     // SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE.
     private const int NoCheckpointOnClose = 1006;
 
+    private const int ReadAheadBytes = 64 << 10;
+
     private readonly List<Statement> _statements = [];
 
     /// <summary>Opens a database; a missing one is created.</summary>
@@ -81,6 +83,7 @@ internal class Connection : IDisposable
     /// <summary>Checks the structure of all pages, and returns the first problem or null.</summary>
     public string? FindDamagedPage()
     {
+        ReadAhead();
         using var check = new Statement(Handle, "PRAGMA quick_check(1)");
         // The first line names the database, and the last describes the problem.
         return check.Step() && check.Text(0) is not "ok" and var damage ? damage[(damage.LastIndexOf('\n') + 1)..] : null;
@@ -95,6 +98,24 @@ internal class Connection : IDisposable
     /// <summary>Writes over a blob from its beginning.</summary>
     public void WriteBlob(string table, string column, long row, ReadOnlySpan<byte> from) =>
         Handle.WriteBlob(table, column, row, from);
+
+    // SQLite checks a tree from its last page to its first, which defeats the operating system's readahead. A file that
+    // is not cached would take one disk request per page.
+    private void ReadAhead()
+    {
+        try
+        {
+            var (file, buffer) = (Handle.FileOf(NativeFile.Database), new byte[ReadAheadBytes]);
+            var length = file.Length;
+            var first = Math.Max(0, length - GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
+            for (var at = first; at < length; at += buffer.Length)
+                file.Read(buffer.AsSpan(0, (int)Math.Min(buffer.Length, length - at)), at);
+        }
+        catch (SqliteFailure)
+        {
+            // The check reports an unreadable page if the database uses it.
+        }
+    }
 
     // SQLite reads an immutable database without its write-ahead log.
     private static string ImmutableUri(string path) =>
