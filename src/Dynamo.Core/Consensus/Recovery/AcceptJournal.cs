@@ -39,6 +39,7 @@ internal sealed class AcceptJournal(ConsensusNode node, long firstPosition) : Co
 
     public void Add(Key key, Ballot ballot)
     {
+        Invariant.Holds(!ballot.IsNone, "The journal lists only accepted ballots.");
         _hasAccepted = true;
         if (_segments.Add(new KeyBallot(key, ballot))) WakeBy(Node.Now + Node.Settings.ReplicaTimeout);
     }
@@ -159,6 +160,7 @@ internal sealed class AcceptJournal(ConsensusNode node, long firstPosition) : Co
 
     private JournalReply ReadPage(NodeId peer, RequestId id, Reader reader)
     {
+        Invariant.Holds(reader.End <= _segments.End, "A reader ends at or before the open segment.");
         var page = ImmutableArray.CreateBuilder<KeyBallot>();
         reader.Sent = Math.Min(reader.From + PerPage, reader.End!.Value);
         for (var position = reader.From; position < reader.Sent; position++)

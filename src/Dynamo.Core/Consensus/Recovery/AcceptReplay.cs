@@ -105,6 +105,7 @@ internal sealed class AcceptReplay(
 
     private void Request()
     {
+        Invariant.Holds(_request is null, "A replay has one request in flight.");
         if (_missing.IsDefault && !TryFindMissing()) return;
         if (_missing.IsEmpty)
         {
@@ -161,10 +162,13 @@ internal sealed class AcceptReplay(
 
     private void Vote(ImmutableArray<RowEntry> entries, List<(ConsensusGroup Group, ConsistentRow Row)?> local)
     {
+        Invariant.Holds(entries.Length == local.Count, "Every fetched row is compared with the local one.");
         List<StoreChange> changes = [];
         foreach (var (entry, own) in entries.Zip(local))
         {
-            if (own is not var (group, row) || entry.Accepted <= row.Accepted) continue;
+            if (own is null) continue;
+            var (group, row) = own.Value;
+            if (entry.Accepted <= row.Accepted) continue;
             Node.Scope = new StepScope(group.Id, entry.Key);
             if (group.Acceptor.Replay(entry, row) is { } change) changes.Add(change);
             else if (entry.HasValue || row.Exists) _rejected.Add((group, entry.Key, entry.Accepted));
@@ -209,6 +213,8 @@ internal sealed class AcceptReplay(
     private void End(bool isComplete)
     {
         if (_isStopped) return;
+        Invariant.Holds(
+            !isComplete || _missing is { IsDefault: false, IsEmpty: true }, "A complete replay has fetched every key.");
         Stop();
         onEnd(isComplete);
     }

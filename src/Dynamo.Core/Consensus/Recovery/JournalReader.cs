@@ -109,6 +109,7 @@ internal sealed class JournalReader(ConsensusNode node) : ConsensusTask(node)
     public override void OnResponse(NodeId from, Message response)
     {
         if (response is not JournalReply page) return;
+        Invariant.Holds(_request is not null, "A page arrives only while its request is in flight.");
         EndRequest();
 
         // From here on the peer keeps the position, even if this node restarts.
@@ -129,6 +130,7 @@ internal sealed class JournalReader(ConsensusNode node) : ConsensusTask(node)
 
     private void Replay(JournalReply page)
     {
+        Invariant.Holds(_replaysLeft == 0, "A page is acknowledged only after all its replays have ended.");
         var ring = Node.View.Ring;
         var latest = page.Accepts.Reverse().DistinctBy(static accept => accept.Key)
             .OrderBy(accept => ring.PartitionOf(accept.Key).Index);
@@ -142,6 +144,7 @@ internal sealed class JournalReader(ConsensusNode node) : ConsensusTask(node)
 
     private void OnReplayed(bool isComplete)
     {
+        Invariant.Holds(_replaysLeft > 0, "A replay ends once, and not after its peer was given up.");
         if (!isComplete) EndPeer(isComplete);
         else if (--_replaysLeft == 0) WakeAt(Node.Now);
     }
@@ -167,6 +170,7 @@ internal sealed class JournalReader(ConsensusNode node) : ConsensusTask(node)
         _replays.ForEach(static replay => replay.Stop());
         if (!isComplete) Report(segmentsLeft: 0);
         _done = 0;
+        _replaysLeft = 0;
         var peer = _peers.Dequeue();
         if (!isComplete && _failed.Add(peer)) CompareUncovered();
         if (!isComplete && Node.IsReachable(peer) && !_peers.Contains(peer)) _peers.Enqueue(peer);

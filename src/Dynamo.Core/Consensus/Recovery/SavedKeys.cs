@@ -12,6 +12,7 @@ internal sealed class SavedKeys(ConsensusNode node, ConsensusGroup group) : Cons
 
     public void Start(SavedGroup saved)
     {
+        Invariant.Holds(group.IsServing, "Only a voter that has all its rows relies on a clean stop.");
         group.Reaper.Restore(saved);
         _keys = new Queue<Key>(saved.Keys);
         Schedule();
