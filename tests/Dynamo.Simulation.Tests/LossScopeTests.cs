@@ -12,10 +12,22 @@ public class LossScopeTests
     [InlineData("item")]
     [InlineData("vanished item")]
     [InlineData("page")]
-    public void A_table_keeps_its_log_if_the_lost_partition_has_nothing_of_it(string part) => Run(Of(3, 64), async t =>
+    [InlineData("nothing", true)]
+    [InlineData("vanished item", true)]
+    public void A_table_keeps_its_log_if_the_lost_partition_has_nothing_of_it(
+        string part, bool isOlderThanLog = false) => Run(Of(3, 64), async t =>
     {
-        await t.Cluster.Insist("CreateTable", Source.Create(hasIndex: false, hasStream: true, kind: null));
+        await t.Cluster.Insist("CreateTable", Source.Create(hasIndex: false, hasStream: !isOlderThanLog, kind: null));
         await t.Cluster.Insist("PutItem", Source.Put("h00", 1));
+        if (isOlderThanLog)
+        {
+            var recovery = new { PointInTimeRecoveryEnabled = true };
+            await t.Cluster.Insist(
+                "UpdateContinuousBackups", new { Source.TableName, PointInTimeRecoverySpecification = recovery });
+            await t.Until(async () =>
+                (await t.Service.Catalog.Describe(Source.TableName)).History!.CompleteAt is not null);
+        }
+
         var (table, ring) = (await t.Service.Catalog.Describe(Source.TableName), t.Simulator.Ring);
         var log = t.Service.Histories.LogOf(table);
         await log.Drain();

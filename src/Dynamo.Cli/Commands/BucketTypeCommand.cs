@@ -38,7 +38,7 @@ internal static class BucketTypeCommand
         'dynamo restore --from BACKUP --data DIRECTORY --whole-cluster'. It waits until the members have merged their
         rows, which takes longer the more they store. If you interrupt it, run it again; that also accepts any loss
         that has occurred since. If a data directory returns that a merge has missed, its node keeps the rows, and
-        this command merges them.
+        this command merges them. A table whose name has been used again returns as NAME.recovered-ID.
 
         Examples:
           dynamo bucket-type accept-loss accounts --confirm
@@ -135,10 +135,10 @@ internal static class BucketTypeCommand
 
             // The merge can take hours. Repeating the first request could accept a later loss without confirmation.
             var retry = new TransientRetry(TimeSpan.FromMinutes(1));
-            for (var left = await PartitionsLeft(node, "accept-loss", body, cancel); left is not null;)
+            for (var left = await PartitionsLeft(session, node, "accept-loss", body, cancel); left is not null;)
             {
                 await session.Terminal.Error.WriteLineAsync($"Merging the members' rows. Partitions left: {left}");
-                left = await retry.Try(attempt => PartitionsLeft(node, "await-merge", body, attempt), cancel);
+                left = await retry.Try(attempt => PartitionsLeft(session, node, "await-merge", body, attempt), cancel);
             }
 
             await Report(session, parse, body, done);
@@ -149,10 +149,16 @@ internal static class BucketTypeCommand
 
     // Returns the number of partitions that were still merging at the node's timeout, or null once all serve.
     private static async Task<string?> PartitionsLeft(
-        NodeClient node, string verb, JsonObject body, CancellationToken cancel)
+        Session session, NodeClient node, string verb, JsonObject body, CancellationToken cancel)
     {
         using var response = await node.PostUnchecked($"{Types}/{verb}", body, cancel);
         if (response.Header(TypeEndpoints.MergingHeader) is { } left) return left;
+        if (response.Header(TypeEndpoints.RecoveredHeader) is { } tables)
+        {
+            await session.Terminal.Error.WriteLineAsync(
+                $"Tables recovered as NAME.recovered-ID, because their names have been used again: {tables}.");
+        }
+
         await response.EnsureSuccess(cancel);
         return null;
     }

@@ -12,8 +12,9 @@ internal static class CompactCommand
         On one node at a time, run 'dynamo wait safe-to-stop', stop the node, run this command as the node's user, and
         start the node. The store stays intact if the command is interrupted.
 
-        The command rewrites store.db, so it needs as much free space as the live data takes. If the disk has less, start
-        the node with an empty data directory and let it refill (docs/operations/backup-restore.md).
+        The command rewrites store.db, so it needs as much free space as the live data takes. If the disk has less, run
+        'dynamo repair --before-replacing NODE' before you stop the node, and then let it refill an empty data directory
+        (docs/operations/backup-restore.md).
 
         Examples:
           dynamo compact --data /var/lib/dynamo

@@ -11,7 +11,8 @@ internal static class WaitCommand
 
     private const string Details = """
         Run 'dynamo wait safe-to-stop' before you restart or upgrade a node or replace its disk, and again before the
-        next one. The command keeps trying while the node at --url is down or starting.
+        next one. The command keeps trying while the node at --url is down or starting. Before you replace a disk,
+        also scrub the other nodes with 'dynamo repair --before-replacing NODE'.
 
         Examples:
           dynamo wait safe-to-stop node2
@@ -31,6 +32,8 @@ internal static class WaitCommand
         data, and no membership change is in progress. Without NODE, that must hold for every node. The result covers
         one node, unless you name several, such as all nodes of a host. Every key must then keep a majority of its
         replicas without them, and the node at --url must run version 0.8.0 or later.
+
+        This reads no rows, so before you replace a disk, first run 'dynamo repair --before-replacing NODE'.
 
         It is never safe for buckets with one replica, or consistent types with fewer than three. With --allow-downtime
         these are ignored. Their keys are then unavailable while the node is down, and lost if its disk is replaced.

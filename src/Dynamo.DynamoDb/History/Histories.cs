@@ -39,6 +39,10 @@ internal sealed class Histories(TableStore store, Catalog catalog, TimeProvider 
         var log = NewLog();
         var generation = await ReadGeneration(table).ConfigureAwait(false);
         var history = new TableHistory(log, generation) { CompleteAt = DateTimeOffset.UnixEpoch };
+
+        // A restore or an import fills its table without capture.
+        if (table.Filling is null && store.Node.View()?.FormatLevel >= GroupConfiguration.MergeLevel)
+            history = history with { InitialPartitions = [] };
         if (viewType is not null) history = history.WithStream(viewType, table.CreatedAt, new long[log.Shards]);
         return table with { History = Numbered(history, previous: null) };
     }
@@ -155,10 +159,11 @@ internal sealed class Histories(TableStore store, Catalog catalog, TimeProvider 
         await catalog.Settle(table.Name).WaitAsync(cancel).ConfigureAwait(false);
         await Task.Delay(requestTimeout, time, cancel).ConfigureAwait(false);
         var log = LogOf(table);
+        var partitions = await ApiException.OrNull(LossScope.FindPartitions(store, table)).ConfigureAwait(false);
         var checkpoint = await log.TakeCheckpoint().ConfigureAwait(false);
         var completed = await catalog.TryChange(table, current =>
             current.History is { CompleteAt: null } same && (same.Log, same.Epoch) == (history.Log, history.Epoch)
-                ? current with { History = same with { CompleteAt = checkpoint.Time } }
+                ? current with { History = same with { CompleteAt = checkpoint.Time, InitialPartitions = partitions } }
                 : current).ConfigureAwait(false);
         if (completed?.History?.Log == history.Log) await log.Store(checkpoint).ConfigureAwait(false);
         return completed;

@@ -3,6 +3,27 @@ namespace Dynamo.DynamoDb;
 /// <summary>Checks whether the losses that were accepted since a table's log began have left the table alone.</summary>
 internal static class LossScope
 {
+    private const int MaxPartitions = 32;
+
+    /// <summary>Returns the <see cref="TableHistory.InitialPartitions"/> once every write is captured.</summary>
+    public static async Task<List<int>?> FindPartitions(TableStore store, TableDefinition table)
+    {
+        if (store.Node.View() is not { FormatLevel: >= GroupConfiguration.MergeLevel }) return null;
+        var ring = store.Node.Ring;
+        List<int> partitions = [];
+        for (var first = 0; first < ring.PartitionCount; first = partitions[^1] + 1)
+        {
+            var key = await FirstKey(store, table, new(first), new(ring.PartitionCount - 1)).ConfigureAwait(false);
+            if (key is null) break;
+            if (partitions.Count == MaxPartitions) return null;
+            partitions.Add(ring.PartitionOf(key).Index);
+        }
+
+        // A loss may have emptied a partition before it was read.
+        var extent = await new TableLog(store, table).ReadExtent().ConfigureAwait(false);
+        return extent.Generation == table.History!.Generation ? partitions : null;
+    }
+
     /// <summary>Returns whether no lost partition has any part of a table, so that its history remains exact.</summary>
     /// <exception cref="ApiException">The check cannot be completed, as while a lost partition is merging.</exception>
     public static async Task<bool> Spares(TableStore store, TableDefinition table)
@@ -18,16 +39,21 @@ internal static class LossScope
         if (outcome is not Found { Siblings: [{ Value: { } value }] }
             || LogGeneration.LostSince(history.Generation, value) is not { } lost) return false;
 
+        // An item that is gone, and that has not changed since capture began, has left no other trace.
+        if (history is not { CompleteAt: not null, InitialPartitions: { } initial }
+            || lost.Any(partition => initial.Contains(partition.Index))) return false;
+
         var (ring, log) = (store.Node.Ring, new TableLog(store, table));
         var shards = Enumerable.Range(0, history.Log.Shards).Select(i => new LogShard(table.Bucket, history.Log, i));
         if (lost.Contains(GroupOwners.CatalogPartition(ring)) || IsLost(log.CheckpointScope)
             || shards.Any(shard => IsLost(shard.HeadKey()))) return false;
 
         foreach (var partition in lost)
-            if (await HasItems(store, table, partition).ConfigureAwait(false)) return false;
+            if (await FirstKey(store, table, partition, partition).ConfigureAwait(false) is not null) return false;
 
-        // An item that is gone shows only in the log. Pages are spread evenly, so a long log fails before it is read.
+        // Any later item shows in an untrimmed log. Pages are spread evenly, so a long log fails before it is read.
         var extent = await log.Drain().ConfigureAwait(false);
+        if (extent.Starts.Any(static start => start.Page > 0)) return false;
         var pages = shards.SelectMany(shard => PagesOf(shard, extent));
         if (pages.Any(page => IsLost(page.Shard.PageKey(page.Number)))) return false;
         foreach (var (shard, number) in pages)
@@ -47,17 +73,17 @@ internal static class LossScope
             yield return (shard, page);
     }
 
-    private static async Task<bool> HasItems(TableStore store, TableDefinition table, PartitionId partition)
+    private static async Task<Key?> FirstKey(TableStore store, TableDefinition table, PartitionId first, PartitionId last)
     {
-        for (ScanCursor? next = new ScanCursor(partition); next is { } from;)
+        for (ScanCursor? next = new ScanCursor(first); next is { } from;)
         {
-            var request = new ScanRequest(table.Bucket, from, partition, Limit: 1) { Timeout = TableStore.Timeout };
+            var request = new ScanRequest(table.Bucket, from, last, Limit: 1) { Timeout = TableStore.Timeout };
             var outcome = await store.Execute(request).ConfigureAwait(false);
             var page = outcome as ScanPage ?? throw ApiException.From(outcome);
-            if (!page.Items.IsEmpty) return true;
+            if (!page.Items.IsEmpty) return page.Items[0].Key;
             next = page.Next;
         }
 
-        return false;
+        return null;
     }
 }

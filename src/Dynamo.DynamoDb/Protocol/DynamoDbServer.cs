@@ -112,11 +112,12 @@ internal sealed class DynamoDbServer : ITableApi, IAsyncDisposable
     public Func<ItemBatchWrite, Task<Outcome>>? ImporterFor(Value definition) => ImportedWrite.For(Service, definition);
 
     /// <inheritdoc/>
-    public async Task<Outcome?> RebuildIndexes()
+    public async Task<Outcome?> AfterLoss(Action<string> onRecovered)
     {
         try
         {
             StartSweep();
+            foreach (var name in await Service.Catalog.RecoverHiddenTables().ConfigureAwait(false)) onRecovered(name);
             await new IndexConversion(Service).AfterLoss().ConfigureAwait(false);
             return null;
         }

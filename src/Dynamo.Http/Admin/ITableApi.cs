@@ -11,8 +11,9 @@ internal interface ITableApi
     /// <summary>Serves one call in the DynamoDB protocol, with the permission of an authenticated token.</summary>
     Task Serve(HttpContext http, Grant grant);
 
-    /// <summary>Stops queries from using index entries from before a loss. Returns the failure, or null.</summary>
-    Task<Outcome?> RebuildIndexes();
+    /// <summary>Recovers hidden tables, and resets the indexes from before a loss. Returns the failure, or null.</summary>
+    /// <param name="onRecovered">Receives the new name of each table that a later one of its name had hidden.</param>
+    Task<Outcome?> AfterLoss(Action<string> onRecovered);
 
     /// <summary>Returns the writer of a table's imported items, or null if they are stored as sent.</summary>
     /// <param name="definition">The table's stored definition.</param>

@@ -8,6 +8,9 @@ internal static class TypeEndpoints
     /// <summary>The number of partitions that have yet to serve after a loss has been accepted.</summary>
     public const string MergingHeader = "X-Dynamo-Merging-Partitions";
 
+    /// <summary>The number of tables that a merge has brought back under new names.</summary>
+    public const string RecoveredHeader = "X-Dynamo-Recovered-Tables";
+
     private const string Usage = "The body must be a JSON object of the form:\n{\"type\":\"name\",\"props\":{...bucket properties...}}";
 
     /// <summary>The error for setting the default type's properties through the Riak API.</summary>
@@ -122,10 +125,12 @@ internal static class TypeEndpoints
 
         if (outcome is NotReady { MergingPartitions: > 0 and var merging })
             ctx.Response.Headers[MergingHeader] = $"{merging}";
+        List<string> recovered = [];
         if (outcome is Stored && type.Name == TableType.Name)
             outcome = ctx.Node.TableApi() is { } tables
-                ? await tables.RebuildIndexes().ConfigureAwait(false) ?? outcome
+                ? await tables.AfterLoss(recovered.Add).ConfigureAwait(false) ?? outcome
                 : new NotReady($"The DynamoDB API of {ctx.Node.Self} has not started. Repeat the request.");
+        if (recovered.Count > 0) ctx.Response.Headers[RecoveredHeader] = $"{recovered.Count}";
         await (outcome is Stored ? HttpResponses.Success(ctx, "application/json") : HttpResponses.Failure(ctx, outcome))
             .ConfigureAwait(false);
     }

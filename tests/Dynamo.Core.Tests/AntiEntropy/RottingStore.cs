@@ -15,14 +15,18 @@ internal class RottingStore : DispatchProxy, IRowRebuilder
     /// <summary>Whether reads of single rows come from an intact cache.</summary>
     public bool IsCached { get; set; }
 
+    /// <summary>Whether the checksums are the corrupt part, so that no copy rebuilds a row.</summary>
+    public bool HasCorruptChecksums { get; set; }
+
     /// <summary>Restarts a node on such a store.</summary>
     public static RottingStore Install(VirtualCluster cluster, NodeId node)
     {
         var proxy = Create<INodeStore, RottingStore>();
         var rotting = (RottingStore)proxy;
         (rotting._cluster, rotting._node) = (cluster, node);
-        cluster.WrapStore = (at, store) => at == node ? proxy : store;
-        cluster.InterceptWrite = rotting.OnWrite;
+        var (wrap, intercept) = (cluster.WrapStore, cluster.InterceptWrite);
+        cluster.WrapStore = (at, store) => at == node ? proxy : wrap(at, store);
+        cluster.InterceptWrite = (at, changes) => rotting.OnWrite(at, changes) ?? intercept(at, changes);
         cluster.Stop(node);
         cluster.Start(node);
         cluster.Run(TimeSpan.FromSeconds(10));
@@ -38,7 +42,9 @@ internal class RottingStore : DispatchProxy, IRowRebuilder
     public bool IsCorrupt(Key key) => _corrupt.Contains(key);
 
     public StoredRecord? Rebuild(PartitionId partition, Key key, StoredRecord copy) =>
-        RowOf(key) is { } row && row.Floor == copy.Floor ? copy with { Generation = row.Generation } : null;
+        !HasCorruptChecksums && RowOf(key) is { } row && row.Floor == copy.Floor
+            ? copy with { Generation = row.Generation }
+            : null;
 
     protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) =>
         targetMethod!.Invoke(_cluster.Store(_node), args) switch

@@ -60,6 +60,33 @@ public sealed class GroupTransferTests
         Assert.Contains(keys, key => c.RowAt(c.Owners[0], key).Exists);
     }
 
+    [Fact]
+    public void A_busy_node_drops_a_moved_group_about_as_fast_as_it_was_copied()
+    {
+        var c = new ConsistentCluster(nodes: 4);
+        LargeGroup.Fill(c, Rows);
+        var former = c.Owners[2];
+        List<Instant> copied = [], dropped = [];
+        foreach (var node in c.Cluster.Nodes) c.Cluster.SyncTimes[node] = TimeSpan.FromMilliseconds(10);
+        c.Cluster.InterceptWrite = (_, changes) =>
+        {
+            if (IsPage(changes)) copied.Add(c.Cluster.Now);
+            if (changes is [StoreChange.RemoveRecord, ..]) dropped.Add(c.Cluster.Now);
+            return null;
+        };
+
+        var leave = new MembershipChange.Leave(former, new ChangeOrigin(former, "test", default));
+        Assert.Equal("", c.Cluster.Change(former, false, leave));
+        for (var step = 0; step < 6_000 && dropped.Count <= Pages; step++)
+        {
+            foreach (var node in c.Cluster.Nodes)
+                c.Cluster.SendInstead(node, node, new VoterLoad(BackgroundPace.Floor, double.MaxValue));
+            c.Run(0.01);
+        }
+
+        Assert.InRange(dropped[Pages] - dropped[0], TimeSpan.Zero, (copied[Pages] - copied[0]) * 3);
+    }
+
     [Theory]
     [InlineData(0)]
     [InlineData(Pages - 1)]

@@ -83,6 +83,33 @@ public sealed class ReturningVolumeTests
         Assert.Equal("new", _c.Read(Survivor));
     }
 
+    [Theory]
+    [InlineData(OldLevel)]
+    [InlineData(FormatLevel.Newest)]
+    public void Its_rows_are_kept_if_it_never_sees_the_merge_that_replaced_an_unfinished_one(int level)
+    {
+        _c = new ConsistentCluster(level: level);
+        _c.Put(Survivor, "survivor");
+        _c.Run(1);
+        foreach (var owner in _c.Owners.Skip(1)) _c.Restart(owner, wipe: true);
+        _c.Run(30);
+        _c.Cluster.Wire = static (_, _, message) => message is not (RowsReply or PageMatch);
+        Assert.IsType<NotReady>(_c.Cluster.Execute(Other, Accept));
+        var volume = _c.Cluster.SnapshotDisk(Survivor);
+        _c.Restart(Survivor, wipe: true);
+        _c.Cluster.Wire = static (_, _, _) => true;
+        _c.Run(10);
+        Assert.IsType<Stored>(_c.Cluster.Execute(Other, Accept));
+        _c.Settle();
+        Replace(Survivor);
+
+        _c.Cluster.RollBack(Survivor, volume);
+        _c.Run(30);
+
+        Assert.True(_c.RowAt(Survivor).HasContent);
+        AssertMerges();
+    }
+
     private void Replace(NodeId node)
     {
         _c.Restart(node, wipe: true);

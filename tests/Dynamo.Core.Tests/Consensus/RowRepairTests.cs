@@ -65,6 +65,28 @@ public sealed class RowRepairTests
         Assert.Equal(_c.RowAt(Stale).Record, _c.RowAt(Damaged).Record);
     }
 
+    [Fact]
+    public void Two_damaged_voters_do_not_count_on_each_other()
+    {
+        var other = RottingStore.Install(_c.Cluster, Stale);
+        _c.Put(Damaged, "alice");
+        _c.Run(30);
+        foreach (var (node, store, key) in new[] { (Damaged, _store, Alice), (Stale, other, _neighbor) })
+        {
+            store.HasCorruptChecksums = true;
+            store.Corrupt(key);
+            _c.Cluster.SendInstead(node, node, new RowDamaged(Partition, key));
+        }
+
+        _c.Run(30);
+
+        Assert.Equal(("alice", "neighbor"), (_c.Read(_c.Owners[2]), _c.Read(_c.Owners[2], _neighbor)));
+        Assert.IsType<Stored>(_c.Cluster.Execute(Stale, new AcceptLossRequest(ConsistentCluster.Type)));
+        _c.Settle();
+        Assert.Equal((false, false), (_store.IsCorrupt(Alice), other.IsCorrupt(_neighbor)));
+        Assert.Equal(("alice", "neighbor"), (_c.Read(Damaged), _c.Read(Stale, _neighbor)));
+    }
+
     private void PutWithout(NodeId voter, string text)
     {
         _c.Run(1);

@@ -85,7 +85,12 @@ internal static class AnyConsensus
     {
         { IsForced: false } chosen when r.Chance(0.5) => chosen with { Skipped = Epoch(r) },
         var merged when r.Chance(0.5) =>
-            merged with { ForcedEpoch = 1 + r.Below(100), SourceIds = [.. merged.Sources.Select(_ => r.Next())] },
+            merged with
+            {
+                ForcedEpoch = 1 + r.Below(100),
+                SourceIds = [.. merged.Sources.Select(_ => r.Next())],
+                StaleSources = [.. merged.Sources.Skip(1)],
+            },
         var other => other,
     };
 

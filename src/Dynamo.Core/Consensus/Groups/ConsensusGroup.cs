@@ -168,7 +168,9 @@ internal sealed class ConsensusGroup
         switch (message)
         {
             case GroupStatus status:
-                Learn(status.Report.Configuration);
+                // In a forced configuration, only these roles precede the end of the merge.
+                var isMerging = status.Report.Role is GroupRole.Retired or GroupRole.Clearing or GroupRole.Syncing;
+                Learn(status.Report.Configuration, isSynced: !isMerging && from != _node.Self);
                 Peers.OnStatus(from, status);
                 break;
             case ConfigurationVote vote:
@@ -192,7 +194,9 @@ internal sealed class ConsensusGroup
     }
 
     /// <summary>Adopts a chosen configuration if it is later than the current one.</summary>
-    public void Learn(GroupConfiguration configuration)
+    /// <param name="configuration">The configuration.</param>
+    /// <param name="isSynced">Whether one of its voters is known to have finished its copy.</param>
+    public void Learn(GroupConfiguration configuration, bool isSynced = false)
     {
         if (configuration.Epoch <= Configuration.Epoch) return;
         foreach (var voter in configuration.Voters) _voters.Verify(voter);
@@ -200,10 +204,11 @@ internal sealed class ConsensusGroup
             _node.Effects.Observe(new Observation.TableGroupForced());
 
         // No merge expects the rows of a node that has left or was removed.
-        var keepsRows = State.IsMissedBy(configuration, _node.Voter) && Rows.MayExist()
+        var keepsRows = State.IsMissedBy(configuration, _node.Voter, isSynced) && Rows.MayExist()
             && (State.IsUnmerged || IsMember);
         var next = keepsRows ? State.KeepUnmerged(configuration) : State.Adopt(configuration, _node.Voter);
-        ChangeRole(next, next.Report.IsSource ? LogGeneration.OnAdopted(this, configuration, _node.View) : []);
+        var rows = next.Report.IsSource ? LogGeneration.OnAdopted(this, configuration, _node.View) : [];
+        if (rows is not null) ChangeRole(next, rows);
     }
 
     /// <summary>Notes a stored row, in case it is to be reaped, expired, recovered or published.</summary>

@@ -10,6 +10,9 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
     /// <summary>Whether a read has met damage that no retry repairs.</summary>
     public bool AreUnreadable { get; private set; }
 
+    /// <summary>Whether a forced merge ignores the rows that the node had before it.</summary>
+    public bool AreStale => group.Role != GroupRole.Active && group.Configuration.StaleSources.Contains(node.Self);
+
     private PartitionId Partition => group.Id.Partition;
 
     /// <summary>Returns the change that stores a row.</summary>
@@ -75,6 +78,29 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
         }
     }
 
+    /// <summary>Returns a small bucket's intact records, or null if the store fails. The role stays.</summary>
+    public List<Record>? RecordsOf(string bucket)
+    {
+        try
+        {
+            List<Record> records = [];
+            for (var after = Key.Bound(bucket, [0]); after.Bucket == bucket;)
+            {
+                var page = node.Store.Scan(Partition, after, PageSize);
+                if (page.Count == 0) break;
+                records.AddRange(page.Where(row => row.Key.Bucket == bucket).Select(static row => row.Stored.Record));
+                after = page[^1].Key;
+            }
+
+            return records;
+        }
+        catch (StoreFailedException fault)
+        {
+            node.Effects.Observe(new Observation.StoreFailed(fault.Message));
+            return null;
+        }
+    }
+
     /// <summary>Returns the next keys, including those of corrupt rows, or null if the store fails.</summary>
     /// <remarks>A page with fewer than <see cref="PageSize"/> keys is the last.</remarks>
     public List<Key>? ScanKeys(Key? after) => ScanStore(after)?.ConvertAll(static row => row.Key);
@@ -127,6 +153,7 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
     public Message? Respond(RowsGet get)
     {
         if (!Offers(get.Configuration)) return Refusal(get.Id);
+        if (AreStale) return NoRows(get.Id);
         if (get.Keys.IsEmpty) return Scan(get.After) is { } page ? Reply(get.Id, page, withRecords: false) : null;
 
         var (rows, bytes) = (new List<(Key, ConsistentRow)>(), 0L);
@@ -144,6 +171,7 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
     public Message? Respond(PageGet get)
     {
         if (!Offers(get.Configuration)) return Refusal(get.Id);
+        if (AreStale) return NoRows(get.Id);
         if (Scan(get.After, withValues: get.Digest is null) is not { } page) return null;
         return get.Digest is { } digest && digest == page.Digest()
             ? new PageMatch(get.Id, group.State.Report)
@@ -154,6 +182,8 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
         group.State.Report.OffersRows && configuration.Equals(group.Configuration);
 
     private RowsReply Refusal(RequestId id) => new(id, group.State.Report, [], IsLast: false);
+
+    private RowsReply NoRows(RequestId id) => new(id, group.State.Report, [], IsLast: true);
 
     // The report is taken after the rows were read, so that it shows any damage that those reads have found.
     private RowsReply Reply(RequestId id, RowPage page, bool withRecords)

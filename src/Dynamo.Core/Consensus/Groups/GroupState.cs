@@ -93,9 +93,15 @@ internal sealed record GroupState(
     /// A merge ends only after all its sources have adopted it. The rows of a restored or rolled-back store, which is
     /// retired and no source, are merely an old copy.
     /// </remarks>
-    public bool IsMissedBy(GroupConfiguration next, Voter self) => (!next.IsForced || next.ExpectsOtherStoreThan(self))
-        && (IsUnmerged
-            || (next.FollowsMergeSince(Report.Configuration) && (Report.IsSource || Report.Role > GroupRole.Retired)));
+    /// <param name="next">The later configuration.</param>
+    /// <param name="self">This store.</param>
+    /// <param name="isSynced">Whether a voter of that configuration is known to have finished its copy.</param>
+    public bool IsMissedBy(GroupConfiguration next, Voter self, bool isSynced = false)
+    {
+        if (next.IsForced && !isSynced && !next.ExpectsOtherStoreThan(self)) return false;
+        var hasCurrentRows = Report.IsSource || Report.Role > GroupRole.Retired;
+        return IsUnmerged || (hasCurrentRows && next.FollowsMergeSince(Report.Configuration, self));
+    }
 
     /// <summary>Returns the state in which the node follows a configuration without touching its rows.</summary>
     public GroupState KeepUnmerged(GroupConfiguration next)

@@ -30,7 +30,7 @@ internal sealed class LossRecovery(
     private readonly Dictionary<int, int> _lostIn = unconfirmed.Remove(type.Name, out var found) ? found.LostIn : [];
 
     // By partition: the groups that this survey has found lost again.
-    private readonly SortedDictionary<int, GroupCensus> _confirmed = [];
+    private readonly SortedDictionary<int, (GroupCensus Census, NodeId[] Stale)> _confirmed = [];
     private readonly int _generationPartition = node.View.Ring.PartitionOf(LogShard.GenerationKey(type.Name)).Index;
     private bool _isGenerationServed;
     private int _firstPartition;
@@ -123,7 +123,7 @@ internal sealed class LossRecovery(
         {
             if (MayForce())
                 foreach (var (partition, group) in _confirmed.OrderBy(lost => lost.Key != _generationPartition))
-                    Force(new PartitionId(partition), group);
+                    Force(new PartitionId(partition), group.Census, group.Stale);
             _confirmed.Clear();
             _merging = _hasFoundLoss ? 0 : _notServing;
             _hasFoundLoss = false;
@@ -152,6 +152,9 @@ internal sealed class LossRecovery(
         if (MemberWith(GroupFault.Unreadable) is { IsNone: false } damaged)
             return MergeFailures.Unreadable(damaged, partition);
 
+        if (isUnmerged && type.Name == TableType.Name && Node.View.FormatLevel < GroupConfiguration.MergeLevel
+            && partition == GroupOwners.CatalogPartition(Node.View.Ring).Index) return MergeFailures.NotFinalized;
+
         // A member that has yet to adopt a forced configuration may be about to offer its unmerged rows.
         var latest = group.Latest;
         if (!group.IsLost && !replies.Values.Any(reply => reply.IsUnmerged(offset)
@@ -170,7 +173,8 @@ internal sealed class LossRecovery(
         if (!replaced.IsNone) return MergeFailures.StoreReplaced(replaced);
 
         // The members respond at different times, so a single survey may mistake a reconfiguration for a loss.
-        if (_lostIn.GetValueOrDefault(partition, -1) == latest.Epoch) _confirmed[partition] = group;
+        if (_lostIn.GetValueOrDefault(partition, -1) == latest.Epoch)
+            _confirmed[partition] = (group, StaleMembers(group, replies, offset));
         _lostIn[partition] = latest.Epoch;
         _hasFoundLoss = true;
         return null;
@@ -179,27 +183,56 @@ internal sealed class LossRecovery(
             replies.Keys.FirstOrDefault(member => replies[member].Reports[offset].Fault == fault);
     }
 
+    // An active voter has every value of the earlier epochs, except those that were deleted and reaped since. The rows
+    // of a former voter could only bring those back. A voter's restored rows may be newer, and are merged.
+    private static NodeId[] StaleMembers(GroupCensus group, Dictionary<NodeId, GroupSurveyReply> replies, int offset)
+    {
+        var latest = group.Latest;
+        var hasSurvivor = group.IsLost && latest.Epoch > 0 && latest.Nodes.Any(group.IsHeldBy);
+        return hasSurvivor ? [.. replies.Keys.Where(IsStale)] : [];
+
+        bool IsStale(NodeId member)
+        {
+            var (reply, store) = (replies[member], new Voter(member, replies[member].VoterId));
+            var report = reply.Reports[offset];
+            var isBehind = !report.Configuration.Equals(latest);
+            if (report.Role == GroupRole.None || reply.IsUnmerged(offset)
+                || (isBehind && latest.FollowsMergeSince(report.Configuration, store))) return false;
+            var mustClear = isBehind ? !report.HasRowsFor(latest, member) : report.Role == GroupRole.Clearing;
+            return latest.IndexOf(member) < 0 || (mustClear && latest.Voters.Contains(store));
+        }
+    }
+
     // No reader may see a forced group and then the old generation, even if this node dies. If the generation's own
     // group is lost, it cannot be read until that group is forced, which changes it.
     private bool MayForce() => Node.View.FormatLevel < LogId.Level
         || (_confirmed.ContainsKey(_generationPartition) && !_isGenerationServed)
-        || _confirmed.All(lost => _renewal?.LostIn.GetValueOrDefault(lost.Key, -1) == lost.Value.Latest.Epoch);
+        || _confirmed.All(lost => _renewal?.LostIn.GetValueOrDefault(lost.Key, -1) == lost.Value.Census.Latest.Epoch);
 
-    private void Force(PartitionId partition, GroupCensus group)
+    private void Force(PartitionId partition, GroupCensus group, NodeId[] stale)
     {
         var (ringNumber, ring) = GroupConfiguration.TargetRingOf(Node.View);
         var owners = GroupOwners.Of(ring, type, partition, Node.View.FormatLevel);
 
         // The next epoch may have been chosen already, and the lost stores may have known later ones. Counting the
         // minutes overtakes those too, so that versions keep growing.
-        var lowest = group.Latest.Epoch + 2 + (group.HasMajority ? EpochsWhileServing : 0);
+        var isRecorded = Node.View.FormatLevel >= GroupConfiguration.MergeLevel || group.Latest.ForcedEpoch > 0;
+        var lowest = group.Latest.Epoch + 2
+            + (group.HasMajority ? EpochsWhileServing : isRecorded ? 0 : GroupConfiguration.UnrecordedMergeGap);
         var epoch = Math.Clamp(VersionLimits.EpochAt(Node.Now), lowest, Ballot.MaxEpoch);
 
         // An owner that has been declared dead is not surveyed. No store has the id 0.
         var voters = owners.Select(owner => new Voter(owner, _members.GetValueOrDefault(owner)?.VoterId ?? 0));
         var forced = new GroupConfiguration(epoch, ringNumber, [.. voters], [.. _members.Keys], IsForced: true);
-        if (Node.View.FormatLevel >= GroupConfiguration.MergeLevel || group.Latest.ForcedEpoch > 0)
-            forced = forced with { ForcedEpoch = epoch, SourceIds = [.. _members.Keys.Select(id => _voterIds[id])] };
+        if (isRecorded)
+        {
+            forced = forced with
+            {
+                ForcedEpoch = epoch,
+                SourceIds = [.. _members.Keys.Select(id => _voterIds[id])],
+                StaleSources = [.. stale.Where(_members.ContainsKey)],
+            };
+        }
 
         // This node adopts it first and then spreads it, as it does any configuration.
         var report = new GroupReport(forced, GroupRole.None, IsSource: false);

@@ -1,21 +1,24 @@
 namespace Dynamo.Core;
 
 /// <summary>Deletes a group's rows, page by page, for the roles Clearing and Discarding.</summary>
-/// <remarks>A voter of a forced configuration is also one of its sources, and deletes only corrupt rows.</remarks>
+/// <remarks>A voter of a forced configuration is also a source, and deletes only corrupt or stale rows.</remarks>
 internal sealed class RowRemoval(ConsensusNode node, ConsensusGroup group) : ConsensusTask(node)
 {
     private readonly GroupReport _report = group.State.Report;
     private Key? _cursor;
     private int _waits;
 
-    /// <summary>Whether a copy waits for the removal.</summary>
-    public override bool IsTransfer => _report.Role == GroupRole.Clearing;
+    // At the pace of comparisons, a busy node would drop rows more slowly than it hands them over.
+    public override bool IsTransfer => true;
 
     private bool IsCurrent => ReferenceEquals(_report, group.State.Report);
 
     // The rows, even those of a backup, may hold the last intact copy of a value, which accepting a loss would recover.
-    private bool MustKeepRows => _report is { Role: GroupRole.Clearing, IsSource: false } && _cursor is null
-        && !group.Peers.AreRowsDispensable();
+    private bool MustKeepRows => _report.Role == GroupRole.Clearing && _cursor is null
+        && (!_report.IsSource || (group.Rows.AreStale && CanAnotherVoterMerge)) && !group.Peers.AreRowsDispensable();
+
+    private bool CanAnotherVoterMerge => group.Configuration.Nodes.Intersect(group.Configuration.Sources)
+        .Except(group.Configuration.StaleSources).Any();
 
     private ConcurrencyLimit Limit => Node.RowThrottle.Of(Node.Self).Limit;
 
@@ -46,8 +49,8 @@ internal sealed class RowRemoval(ConsensusNode node, ConsensusGroup group) : Con
         else if (Limit.TryEnter(this))
         {
             _cursor = keys[^1];
-            if (IsTransfer && group.VotesWhileSyncing) Node.Budget.Transfers.Charge(keys.Count, bytes: 0, Node.Now);
-            var removed = keys.Where(key => !_report.IsSource || IsCorrupt(key));
+            if (group.VotesWhileSyncing) Node.Budget.Transfers.Charge(keys.Count, bytes: 0, Node.Now);
+            var removed = keys.Where(key => !_report.IsSource || group.Rows.AreStale || IsCorrupt(key));
             Node.Budget.Write([.. removed.Select(group.Rows.Remove)], () =>
             {
                 if (IsCurrent) WakeAt(Node.Now);

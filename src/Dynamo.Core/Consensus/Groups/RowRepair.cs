@@ -19,6 +19,9 @@ internal sealed class RowRepair(ConsensusNode node, ConsensusGroup group, GroupG
     private readonly SortedSet<NodeId> _awaited = [];
     private readonly List<GroupReport> _responses = [];
 
+    // The voters that have reported no damage of their own, or null unless the attempt has reached that survey.
+    private int? _intactVoters;
+
     /// <summary>The keys for which an attempt has failed.</summary>
     public IEnumerable<Key> Unrecovered => _rows.Count == 0 ? [] : _rows.Keys.Where(key => _rows[key].Failures > 0);
 
@@ -72,6 +75,7 @@ internal sealed class RowRepair(ConsensusNode node, ConsensusGroup group, GroupG
 
     public override void OnResponse(NodeId from, Message response)
     {
+        if (response is GroupSurveyReply { Reports: [var report, ..] } && _awaited.Remove(from)) OnSurveyed(report);
         if (response is not RowsReply reply || !_awaited.Remove(from)) return;
         var row = _turns.Peek();
         if (reply.Report.Configuration.Equals(group.Configuration)) _responses.Add(reply.Report);
@@ -86,13 +90,17 @@ internal sealed class RowRepair(ConsensusNode node, ConsensusGroup group, GroupG
     {
         var configuration = group.Configuration;
         _responses.Clear();
+        _intactVoters = null;
         _awaited.UnionWith(configuration.Nodes.Union(configuration.Sources)
             .Where(peer => peer != Node.Self && Node.IsReachable(peer)));
         var request = new RowsGet(NewRequest(), group.Id, configuration, After: null, [row.Key]);
         foreach (var peer in _awaited) Node.Send(peer, request);
         if (_awaited.Count == 0) OnAttemptFailed(row);
-        else WakeAfter(Node.TimeoutFor(configuration) * 4 * ConsensusNode.TimeoutFactor(Math.Min(row.Failures, 8)));
+        else AwaitResponses(row);
     }
+
+    private void AwaitResponses(CorruptRow row) =>
+        WakeAfter(Node.TimeoutFor(group.Configuration) * 4 * ConsensusNode.TimeoutFactor(Math.Min(row.Failures, 8)));
 
     private bool TryRebuild(CorruptRow row, RowEntry copy)
     {
@@ -111,15 +119,37 @@ internal sealed class RowRepair(ConsensusNode node, ConsensusGroup group, GroupG
 
     private void OnAttemptFailed(CorruptRow row)
     {
-        row.Failures++;
-        EndTurn(isRepaired: false);
-
         // If no peer knows the key, it may be the part that is corrupt, so that a vote on another key is forgotten.
         // That cannot matter while no peer is able to vote with this node.
         var mayHideVote = !row.IsKeyConfirmed && _responses.Exists(
             peer => peer.OffersRows || (peer.Role == GroupRole.Syncing && group.Role == GroupRole.Active));
-        var isSpare = _responses.Count(static peer => peer.Role == GroupRole.Active) >= group.Configuration.Majority;
-        if (mayHideVote || isSpare) group.OnDamage();
+        var mayBeSpare = _responses.Count(static peer => peer.Role == GroupRole.Active) >= group.Configuration.Majority;
+        if (mayBeSpare && !mayHideVote && _intactVoters is null)
+        {
+            SurveyVoters(row);
+            return;
+        }
+
+        row.Failures++;
+        EndTurn(isRepaired: false);
+        if (mayHideVote || _intactVoters >= group.Configuration.Majority) group.OnDamage();
+    }
+
+    // A voter reports its damage in surveys before it sends one, so two voters never count on each other.
+    private void SurveyVoters(CorruptRow row)
+    {
+        _intactVoters = 0;
+        _awaited.Clear();
+        _awaited.UnionWith(group.Configuration.Nodes.Where(voter => voter != Node.Self));
+        var survey = new GroupSurvey(NewRequest(), group.Id);
+        foreach (var voter in _awaited) Node.Send(voter, survey);
+        AwaitResponses(row);
+    }
+
+    private void OnSurveyed(GroupReport report)
+    {
+        if (report.Role == GroupRole.Active && report.Configuration.Equals(group.Configuration)) _intactVoters++;
+        if (_awaited.Count == 0 || _intactVoters >= group.Configuration.Majority) OnAttemptFailed(_turns.Peek());
     }
 
     private void EndTurn(bool isRepaired)

@@ -58,7 +58,8 @@ internal static class LogGeneration
     /// a new value at the last round of the skipped epoch, which the voters prefer to any row that has survived. The
     /// row depends only on the epoch, because a ballot has one value.
     /// </remarks>
-    public static StoreChange[] OnAdopted(ConsensusGroup group, GroupConfiguration next, ClusterView view)
+    /// <returns>The rows, or null if the store fails, so that the configuration cannot be adopted yet.</returns>
+    public static StoreChange[]? OnAdopted(ConsensusGroup group, GroupConfiguration next, ClusterView view)
     {
         if (!next.IsForced || view.FormatLevel < LogId.Level) return [];
         var ballot = Ballot.Of(next.Epoch - 1, int.MaxValue - 1, voter: 0);
@@ -66,7 +67,14 @@ internal static class LogGeneration
 
         // A loss can roll definitions back without listing them, so the stamp gets a gap, which empties the caches.
         if (group.Id.Type == TableType.Name && group.Id.Partition == GroupOwners.CatalogPartition(view.Ring))
+        {
             rows.Add((CatalogStamp.KeyIn(view.Ring), new CatalogStamp(ballot.Value, []).Encode()));
+            var isLate = group.State.IsUnmerged && next.ForcedEpoch > 0;
+            var definitions = isLate ? group.Rows.RecordsOf(TableType.CatalogBucket) : [];
+            if (definitions is null) return null;
+            rows.AddRange(UnmergedDefinitions.CopiesOf(definitions, view.Ring));
+        }
+
         return [.. rows.Where(row => view.Ring.PartitionOf(row.Key) == group.Id.Partition).Select(row =>
         {
             var value = new Sibling(ConsistentRow.DotOf(ballot.Value), 1, row.Value);

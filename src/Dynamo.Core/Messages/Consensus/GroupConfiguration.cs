@@ -24,6 +24,9 @@ internal sealed record GroupConfiguration(
     /// <summary>The protocol level of <see cref="ForcedEpoch"/>, <see cref="SourceIds"/> and faults.</summary>
     public const int MergeLevel = 11;
 
+    /// <summary>The epochs that a forced configuration skips at least, if it has no forced epoch.</summary>
+    public const int UnrecordedMergeGap = 16;
+
     private const int MaxSources = ushort.MaxValue;
 
     // More than a group chooses during a node's absence. A forced epoch is the number of minutes since 2026.
@@ -40,6 +43,9 @@ internal sealed record GroupConfiguration(
 
     /// <summary>The voter ids of the sources of a forced configuration, or none if they are not recorded.</summary>
     public ImmutableArray<ulong> SourceIds { get; init; } = [];
+
+    /// <summary>The sources of a forced configuration that offer no rows, because theirs are superseded.</summary>
+    public ImmutableArray<NodeId> StaleSources { get; init; } = [];
 
     /// <summary>The epoch whose voters chose this configuration, unless it was forced.</summary>
     public int PreviousEpoch => Epoch - Skipped - 1;
@@ -75,11 +81,13 @@ internal sealed record GroupConfiguration(
         for (var left = from.Count(MaxSources); left > 0 && !from.Failed; left--) sources.Add(from.Node());
         var (kind, forcedEpoch) = (from.Count(AfterMerge), 0);
         var sourceIds = ImmutableArray.CreateBuilder<ulong>();
+        var stale = ImmutableArray.CreateBuilder<NodeId>();
         if (kind == AfterMerge)
         {
             forcedEpoch = from.Count(Ballot.MaxEpoch);
             if (forcedEpoch == 0) from.Fail("A forced epoch is 0.");
             for (var left = from.Count(sources.Count); left > 0 && !from.Failed; left--) sourceIds.Add(from.Fixed64());
+            for (var left = from.Count(sources.Count); left > 0 && !from.Failed; left--) stale.Add(from.Node());
             kind = from.Count(ChosenWithGap);
         }
 
@@ -88,6 +96,7 @@ internal sealed record GroupConfiguration(
             Skipped = kind == ChosenWithGap ? from.Count(Ballot.MaxEpoch) : 0,
             ForcedEpoch = forcedEpoch,
             SourceIds = sourceIds.DrainToImmutable(),
+            StaleSources = stale.DrainToImmutable(),
         };
     }
 
@@ -110,6 +119,8 @@ internal sealed record GroupConfiguration(
             to.Count(ForcedEpoch);
             to.Count(SourceIds.Length);
             foreach (var id in SourceIds) to.Fixed64(id);
+            to.Count(StaleSources.Length);
+            foreach (var source in StaleSources) to.Text(source.Name);
         }
 
         to.Count(IsForced ? Forced : Skipped > 0 ? ChosenWithGap : Chosen);
@@ -129,13 +140,21 @@ internal sealed record GroupConfiguration(
         && (index < SourceIds.Length ? SourceIds[index] != voter.Id
             : IndexOf(voter.Node) >= 0 && !Voters.Contains(voter));
 
-    /// <summary>Returns whether a configuration has been forced after an earlier one, up to this one.</summary>
+    /// <summary>Returns whether a configuration may have been forced after the last one that a store knows.</summary>
     /// <remarks>
-    /// Without a recorded epoch, the evidence is that epochs were skipped and a majority of the stores were replaced.
+    /// Without a recorded epoch, the evidence is a gap in the epochs. A node that kept its vote does not miss that
+    /// many unless another store stood in for it, or a copy has raised the epoch.
     /// </remarks>
-    public bool FollowsMergeSince(GroupConfiguration earlier) => IsForced || ForcedEpoch != earlier.ForcedEpoch
-        || (ForcedEpoch == 0 && PreviousEpoch - earlier.Epoch > MaxMissedEpochs
-            && earlier.Voters.Count(voter => !Voters.Contains(voter)) >= earlier.Majority);
+    public bool FollowsMergeSince(GroupConfiguration earlier, Voter store)
+    {
+        if (IsForced || ForcedEpoch != earlier.ForcedEpoch) return true;
+        var missed = PreviousEpoch - earlier.Epoch;
+        if (ForcedEpoch > 0 || missed <= UnrecordedMergeGap) return false;
+        var keptVote = IndexOf(store.Node) >= 0 && Sources.Contains(store.Node);
+        var isRaise = Skipped > 0 && Voters.Contains(store);
+        return (keptVote && !isRaise)
+            || (missed > MaxMissedEpochs && earlier.Voters.Count(voter => !Voters.Contains(voter)) >= earlier.Majority);
+    }
 
     public GroupConfiguration Successor(int ringNumber, ImmutableArray<Voter> voters, int minEpoch = 0) =>
         new(Math.Max(Epoch + 1, minEpoch), ringNumber, voters, [.. Nodes])
@@ -147,7 +166,8 @@ internal sealed record GroupConfiguration(
     public bool Equals(GroupConfiguration? other) =>
         other is not null && (Epoch, RingNumber, IsForced) == (other.Epoch, other.RingNumber, other.IsForced)
         && Skipped == other.Skipped && Voters.SequenceEqual(other.Voters) && Sources.SequenceEqual(other.Sources)
-        && ForcedEpoch == other.ForcedEpoch && SourceIds.SequenceEqual(other.SourceIds);
+        && ForcedEpoch == other.ForcedEpoch && SourceIds.SequenceEqual(other.SourceIds)
+        && StaleSources.SequenceEqual(other.StaleSources);
 
     public override int GetHashCode() => Epoch;
 

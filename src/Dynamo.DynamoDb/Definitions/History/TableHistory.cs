@@ -29,6 +29,10 @@ internal sealed record TableHistory(LogId Log, long Generation)
     /// </summary>
     public DateTimeOffset? CompleteAt { get; init; }
 
+    /// <summary>The partitions that had items at <see cref="CompleteAt"/>; null if unknown, or if many had.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public IReadOnlyList<int>? InitialPartitions { get; init; }
+
     /// <summary>The logs of earlier generations, which have yet to be deleted.</summary>
     public ImmutableArray<LogId> ObsoleteLogs { get; init; } = [];
 
