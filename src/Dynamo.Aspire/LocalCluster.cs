@@ -63,7 +63,7 @@ internal static class LocalCluster
             .WithArgs("-D", ReferenceExpression.Create($"dynamo.dynamodb.port={Port(node, DynamoDb)}"))
             // The node would take Aspire's health checks for a load balancer's, and Aspire kills it after seconds.
             .WithArgs("-D", "dynamo.http.shutdown-delay=0s", "-D", "dynamo.http.drain-timeout=2s")
-            .WithArgs("-D", "dynamo.upgrade.finalize=auto")
+            .WithArgs("-D", "dynamo.upgrade.finalize=auto", "-D", "dynamo.dynamodb.trigger-targets=loopback")
             .WithArgs(context => context.Args.Add($"-Ddynamo.storage.folder={Path.Combine(data.Folder, name)}"));
     }
 

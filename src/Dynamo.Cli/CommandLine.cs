@@ -124,6 +124,7 @@ internal static class CommandLine
         root.Subcommands.Add(MapCommand.Create(session));
         root.Subcommands.Add(TablesCommand.Create(session));
         root.Subcommands.Add(SqlCommand.Create(session));
+        root.Subcommands.Add(new TriggerCommand(session).Create());
         root.Subcommands.Add(StatusCommand.Create(session));
         root.Subcommands.Add(TopCommand.Create(session));
         root.Subcommands.Add(WaitCommand.Create(session));

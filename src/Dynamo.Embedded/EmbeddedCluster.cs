@@ -81,6 +81,8 @@ public sealed partial class EmbeddedCluster : IAsyncDisposable
         if (options is { RiakPort: not null, HttpPort: null }) throw new EmbeddedStartException("RiakPort requires HttpPort to be set.");
         if (!Platform.PeerRegion.IsName(options.Region))
             throw new EmbeddedStartException($"Region must have {Platform.PeerRegion.NameRule}.");
+        if (options.TriggerTargets.Any(static target => Platform.TriggerTarget.Parse(target) is null))
+            throw new EmbeddedStartException($"A trigger target must be loopback or {Platform.TriggerTarget.UrlRule}.");
         var cluster = Create(options);
         try
         {
@@ -236,6 +238,7 @@ public sealed partial class EmbeddedCluster : IAsyncDisposable
     // Starts the configured servers that a member does not run yet.
     private async Task Serve(EmbeddedMember member, bool isDynamoDbOptional)
     {
+        member.IsNodePort = url => url.IsLoopback && Nodes.Any(node => node.ListensOn(url.Port));
         if (_options.HttpPort is not null && member.Url.Length == 0)
             await member.Serve(NextPort(ref _nextPort), NextRiakPort(), _options, Region).ConfigureAwait(false);
         if (_options.DynamoDbPort is not null && member.DynamoDbUrl.Length == 0)

@@ -224,7 +224,21 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
         }
     }
 
-    private static HttpOptions HttpOptionsOf(int port, EmbeddedOptions options) => new()
+    /// <inheritdoc cref="HttpOptions.IsNodePort"/>
+    internal Func<Uri, bool> IsNodePort { get; set; } = static _ => false;
+
+    internal bool ListensOn(int port) => port == _http?.Port || port == _riak?.Port
+        || DynamoDbUrl.EndsWith($":{port}", StringComparison.Ordinal);
+
+    // A node with targets runs the tables' jobs, which a cluster without the DynamoDB API does not need.
+    private static Func<IReadOnlyList<Platform.TriggerTarget>> TargetsOf(EmbeddedOptions options)
+    {
+        List<Platform.TriggerTarget> targets = options is { DynamoDbPort: null, IsDynamoDbOptional: false } ? []
+            : [.. options.TriggerTargets.Select(static target => Platform.TriggerTarget.Parse(target)!)];
+        return () => targets;
+    }
+
+    private HttpOptions HttpOptionsOf(int port, EmbeddedOptions options) => new()
     {
         Port = port,
         MaxValueBytes = options.Settings.MaxValueBytes,
@@ -233,6 +247,8 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
         CertificatePassword = options.HttpCertificatePassword,
         S3 = options.S3,
         Offsite = options.Offsite,
+        TriggerTargets = TargetsOf(options),
+        IsNodePort = IsNodePort,
         RequireStartTls = options.RiakRequiresTls,
         Log = options.Log is { } log ? new HttpLog(log) : NullLogger.Instance,
     };

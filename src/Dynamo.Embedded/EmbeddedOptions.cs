@@ -8,6 +8,8 @@ namespace Dynamo.Embedded;
 /// <summary>The options of an <see cref="EmbeddedCluster"/>.</summary>
 public sealed record EmbeddedOptions
 {
+    private static readonly IReadOnlyList<string> DefaultTriggerTargets = [Platform.TriggerTarget.Loopback];
+
     /// <summary>The number of initial nodes, 1..64, named node1, node2 and so on; 3 by default.</summary>
     /// <remarks>Existing data must have been created with the same number. Nodes that joined later start too.</remarks>
     public int Nodes { get; init; } = 3;
@@ -51,6 +53,10 @@ public sealed record EmbeddedOptions
     /// <summary>The access keys of the DynamoDB API. Without any (the default), all credentials are accepted.</summary>
     /// <remarks>At least one is required if both <see cref="HttpToken"/> and <see cref="DynamoDbPort"/> are set.</remarks>
     public IReadOnlyList<AccessKey> DynamoDbAccessKeys { get; init; } = [];
+
+    /// <summary>The URL prefixes that stream triggers may call; by default <c>loopback</c>, for this machine.</summary>
+    /// <remarks>Triggers require <see cref="DynamoDbPort"/>.</remarks>
+    public IReadOnlyList<string> TriggerTargets { get; init; } = DefaultTriggerTargets;
 
     /// <summary>The S3 server for exports, imports and off-site backups; null for none.</summary>
     internal Platform.S3Settings? S3 { get; init; }

@@ -67,6 +67,12 @@ public sealed record HttpOptions
     /// <summary>The settings of off-site backups; null if they have no location.</summary>
     internal Platform.OffsiteSettings? Offsite { get; init; }
 
+    /// <summary>Returns the URLs that stream triggers may call at the moment.</summary>
+    internal Func<IReadOnlyList<Platform.TriggerTarget>> TriggerTargets { get; init; } = static () => [];
+
+    /// <summary>Returns whether a URL is known to name a port of a node, which no trigger may call.</summary>
+    internal Func<Uri, bool> IsNodePort { get; init; } = static _ => false;
+
     /// <summary>Reloads the node's configuration file; null if an application configures the node.</summary>
     internal Func<Task<ReloadResult>>? Reload { get; init; }
 

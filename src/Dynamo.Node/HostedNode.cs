@@ -177,6 +177,8 @@ public sealed class HostedNode : IAsyncDisposable
             CorsOrigins = _config.DynamoDbCorsOrigins,
             S3 = _config.S3,
             Offsite = _config.Offsite,
+            TriggerTargets = () => (_reloader?.Current ?? _config).TriggerTargets,
+            IsNodePort = IsOwnPort,
             RequireStartTls = _config.RiakRequiresTls,
             MaxConcurrentRequests = _config.HttpMaxConcurrent,
             MaxValueBytes = _config.Node.Settings.MaxValueBytes,
@@ -235,7 +237,13 @@ public sealed class HostedNode : IAsyncDisposable
         _http!.PrepareTokens([.. TokensOf(config)]),
         _riak?.PrepareTokens([.. TokensOf(config)]),
         config.DynamoDbPort is null ? null : _dynamoDb!.PrepareKeys(config.DynamoDbAccessKeys.Select(AccessKeyOf)),
+        config.TriggerTargets is [] ? null : _dynamoDb!.StartSweep,
     ];
+
+    private bool IsOwnPort(Uri url) =>
+        (url.IsLoopback || url.IdnHost == _config.HttpHost || url.IdnHost == _config.Akka.Host)
+        && (url.Port == _http?.Port || url.Port == RiakPort || url.Port == _config.Akka.Port
+            || DynamoDbUrl.EndsWith($":{url.Port}", StringComparison.Ordinal));
 
     private static IEnumerable<AccessToken> TokensOf(NodeConfig config)
     {

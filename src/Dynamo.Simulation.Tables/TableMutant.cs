@@ -34,6 +34,9 @@ internal abstract class TableMutant : Mutant
     /// <summary>Executes a request in place of <see cref="TableProcess.Execute"/>.</summary>
     public abstract Task<Outcome> Execute(TableProcess process, ClientRequest request);
 
+    /// <summary>Returns the response that a trigger sees in place of its handler's.</summary>
+    public virtual Task<HandlerResponse> Await(Task<HandlerResponse> call) => call;
+
     private sealed class CutByPublication : TableMutant
     {
         public override async Task<Outcome> Execute(TableProcess process, ClientRequest request)

@@ -48,9 +48,12 @@ internal sealed class TableDirectory(TimeProvider time, DynamoDbCalls? calls = n
                 var startedAt = time.GetTimestamp();
                 var listing = await Read(withHistories: kept is null).ConfigureAwait(false);
                 if (listing.Error is null) calls?.RemoveDeleted(listing.Tables.Select(static t => t.Name), startedAt);
-                _recent = kept is null
-                    ? listing
-                    : listing with { Histories = kept, DamagedBackups = _recent!.DamagedBackups };
+                _recent = kept is null ? listing : listing with
+                {
+                    Histories = kept,
+                    DamagedBackups = _recent!.DamagedBackups,
+                    Triggers = [.. listing.Triggers, .. _recent.Triggers.Where(static trigger => trigger.TableDeleted)],
+                };
             });
         }
     }
@@ -69,6 +72,9 @@ internal sealed record TableListing(ImmutableArray<TableSummary> Tables, string?
 
     /// <summary>The damaged backups, which are read together with the histories.</summary>
     public ImmutableArray<DamagedBackup> DamagedBackups { get; init; } = [];
+
+    /// <summary>The stream triggers. Those of deleted tables are read together with the histories.</summary>
+    public ImmutableArray<TriggerSummary> Triggers { get; init; } = [];
 
     /// <summary>The status of off-site backups, or null if they are not configured.</summary>
     public OffsiteSummary? Offsite { get; init; }

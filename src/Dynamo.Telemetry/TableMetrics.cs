@@ -35,6 +35,10 @@ internal static class TableMetrics
                 .Count(static error => error is not null)),
         PerTable("dynamo_replica_markers", "", "Markers of a global table's deleted items that await removal.",
             static table => table.Replication?.Markers),
+        PerTrigger("dynamo_trigger_lag_seconds", "s", "Age of the oldest record that a trigger has not delivered.",
+            static trigger => trigger.LagSeconds),
+        PerTrigger("dynamo_trigger_failing", "", "1 if a trigger is failing, has stopped or cannot be checked.",
+            static trigger => trigger is { Error: null } or { State: TriggerSummary.Paused } ? 0 : 1),
         Offsite("dynamo_offsite_restore_point_age_seconds", "s", "Age of the newest restore point or new timeline.",
             static status => status.SecondsSince(status.RestorePoint ?? status.StartedAt)),
         Offsite("dynamo_offsite_image_age_seconds", "s", "Age of the newest image, or of a timeline that needs one.",
@@ -58,6 +62,15 @@ internal static class TableMetrics
             from peer in table.Replication?.Peers ?? []
             where value(peer) is not null
             select new Sample(value(peer)!.Value, "table", table.Name) { SecondLabel = ("region", peer.Region) });
+
+    // A deleted table and its successor can have triggers with the same name.
+    private static Metric PerTrigger(string name, string unit, string help, Func<TriggerSummary, double?> value) => new(
+        name, MetricKind.Gauge, unit, help,
+        node =>
+            from trigger in node.Tables?.Recent()?.Triggers ?? []
+            where value(trigger) is not null
+            group value(trigger)!.Value by (trigger.Table, trigger.Name) into values
+            select new Sample(values.Max(), "table", values.Key.Table) { SecondLabel = ("trigger", values.Key.Name) });
 
     private static Metric PerKind(string name, string help, Func<TaskSummary, bool> counts) => new(
         name, MetricKind.Gauge, "", help,

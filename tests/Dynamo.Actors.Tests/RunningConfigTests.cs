@@ -49,6 +49,14 @@ public sealed class RunningConfigTests : IDisposable
     }
 
     [Fact]
+    public void Trigger_targets_are_empty_until_they_are_reloaded()
+    {
+        Assert.Empty(_running.Config.TriggerTargets);
+        Save("dynamo.dynamodb.trigger-targets = [loopback, { url = 'https://a.invalid/hooks' }]");
+        Assert.Equal("https://a.invalid/hooks loopback", _running.Reload().Shared["dynamo.dynamodb.trigger-targets"]);
+    }
+
+    [Fact]
     public void The_key_of_another_S3_server_waits_for_the_restart()
     {
         Save("dynamo.s3 { endpoint = 'http://127.0.0.1:9002', access-key.id = next }");
@@ -68,6 +76,8 @@ public sealed class RunningConfigTests : IDisposable
     [InlineData($"{Keys} += {{ id = x, secret = hidden, may = read, tables = [] }}", "line 5, ")]
     [InlineData($"{Keys} += {{ id = x, secret hidden, may = read }}", "line 5, ")]
     [InlineData("dynamo.http.tokens = [{ name = x, token-file = missing, may = read }]", "line 5, ")]
+    [InlineData("dynamo.dynamodb.trigger-targets = ['http://me:hidden@a.invalid']", "without a password")]
+    [InlineData("dynamo.dynamodb.trigger-targets = [{ url = loopback, token = hidden }]", "the field 'token'")]
     [InlineData("dynamo.cluster.partitions = 100", "line 5, ")]
     public void An_invalid_or_unsafe_file_is_rejected(string change, string expected)
     {

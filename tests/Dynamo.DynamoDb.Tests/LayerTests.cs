@@ -8,6 +8,6 @@ public sealed class LayerTests() : LayerTest(
     ["Admission", "Store", "Catalog", "History"],
     ["Jobs"],
     ["Calls", "Items", "Indexes", "Queries", "Security"],
-    ["Backups", "Offsite", "PartiQL", "Regions", "Replication", "Streams", "Sweep", "Tables", "Vectors"],
+    ["Backups", "Offsite", "PartiQL", "Regions", "Replication", "Streams", "Sweep", "Tables", "Triggers", "Vectors"],
     ["Transfers"],
     ["Protocol"]);

@@ -35,9 +35,9 @@ internal sealed class QuietTables
     /// <summary>Runs a script for up to three hours of virtual time, and returns its result.</summary>
     public static T Run<T>(
         SimulationEnvironment environment, Func<QuietTables, Task<T>> script, JobLimits? limits = null,
-        bool sweeps = true) => SimulatedRuntime.OnOwnThread(() =>
+        bool sweeps = true, TableMutant? mutant = null) => SimulatedRuntime.OnOwnThread(() =>
     {
-        var cluster = new TableCluster(environment) { Limits = limits ?? new(), Sweeps = sweeps };
+        var cluster = new TableCluster(environment, mutant) { Limits = limits ?? new(), Sweeps = sweeps };
         var consistent = new ConsistentCluster(cluster.Simulator);
         cluster.Simulator.Invariants = null;
         Assert.Null(consistent.Start());

@@ -15,6 +15,7 @@ public class TableProfileTests
             "a restored backup", "a restore of a deleted table", "a restore of the latest state",
             "a restore to a time", "a restore to a time in an outage", "a forced removal", "a restored cluster",
             "an interrupted accept-loss", "an index query after a disaster", "a table restore after a disaster",
+            "a trigger's delivery", "a trigger that stops at a gap",
         ];
         foreach (var report in Runs.Clean(Simulations.Tables).TakeWhile(_ => missing.Count > 0))
             missing.ExceptWith(report.Situations);

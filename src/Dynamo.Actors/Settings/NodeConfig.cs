@@ -46,6 +46,9 @@ public sealed record NodeConfig
     /// <summary>The origins of the web pages that may call the DynamoDB API.</summary>
     internal ImmutableArray<string> DynamoDbCorsOrigins { get; init; } = [];
 
+    /// <summary>The URLs that stream triggers may call.</summary>
+    internal IReadOnlyList<TriggerTarget> TriggerTargets { get; init; } = [];
+
     /// <summary>The cluster's region, and the peers of its global tables.</summary>
     internal RegionSetting Region { get; init; } = RegionSetting.Default;
 
@@ -233,6 +236,7 @@ public sealed record NodeConfig
         var (s3, offsite) =
             ObjectStorageSetting.Read(reader, isEncrypted: storage.EncryptionKeyFile is not null, accessKeys, errors);
         var corsOrigins = CorsSetting.Read(reader, errors);
+        var triggerTargets = TriggerTargetSetting.Read(reader, errors);
         var concurrent = reader.Number("dynamo.http.max-concurrent", 1, 1_000_000);
         var drain = reader.Duration("dynamo.http.drain-timeout", TimeSpan.Zero, TimeSpan.FromHours(1));
         var shutdownDelay = reader.Duration("dynamo.http.shutdown-delay", TimeSpan.Zero, TimeSpan.FromHours(1));
@@ -275,6 +279,7 @@ public sealed record NodeConfig
             DynamoDbPort = dynamoDbPort,
             DynamoDbAccessKeys = [.. accessKeys],
             DynamoDbCorsOrigins = corsOrigins,
+            TriggerTargets = triggerTargets,
             TokenFileWarnings = [.. reader.TokenFileWarnings],
             HttpToken = token,
             HttpTokenFile = tokenFile,

@@ -38,6 +38,10 @@ internal sealed record ReloadableSetting(
             // The new key may belong to the new server.
             DependsOn = ["dynamo.s3.endpoint", "dynamo.s3.credential-chain"],
         },
+        new(
+            [Platform.TriggerTarget.Setting],
+            static (running, next) => running with { TriggerTargets = next.TriggerTargets },
+            static config => config.TriggerTargets is [] ? "none" : Sorted(config.TriggerTargets).Replace('\n', ' ')),
         OfCore(
             "dynamo.background.min-transfer-rate",
             static (running, next) => running with { MinTransferRate = next.MinTransferRate },

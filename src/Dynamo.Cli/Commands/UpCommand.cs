@@ -79,9 +79,14 @@ internal static class UpCommand
             Description = $"The node program. Default: {NodeProgramName} next to this program.",
             HelpName = "PATH",
         };
+        var targets = new Option<string[]>("--trigger-target")
+        {
+            Description = "A URL prefix that stream triggers may call, besides loopback URLs. Repeatable.",
+            HelpName = "URL",
+        };
         var command = new DocumentedCommand("up", Summary, Details, contactsNodes: false)
         {
-            nodes, http, dynamoDb, data, embedded, engine, partitions, regions, program,
+            nodes, http, dynamoDb, data, embedded, engine, partitions, regions, targets, program,
         };
         command.SetAction(async (parse, _) =>
         {
@@ -93,6 +98,7 @@ internal static class UpCommand
                 Data = parse.GetValue(data)!.FullName,
                 Engine = parse.GetValue(engine)!,
                 Partitions = parse.GetValue(partitions),
+                TriggerTargets = [Platform.TriggerTarget.Loopback, .. parse.GetValue(targets) ?? []],
             };
             Check(options);
             var output = new UpOutput(session.Terminal, session.WantsJson(parse));

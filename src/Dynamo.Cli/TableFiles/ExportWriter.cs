@@ -54,7 +54,7 @@ internal static class ExportWriter
 
             PrivateFiles.WriteAllBytes(
                 Path.Combine(directory, ExportManifest.DefinitionName),
-                TableCodec.Encode(table with { Replicas = null }).Body.ToArray());
+                TableCodec.Encode(table with { Replicas = null, Triggers = [] }).Body.ToArray());
             var id = $"{started.ToUnixTimeMilliseconds():D14}-00000000";
             var summary = ExportManifest.Summary(table.Arn, table.Id, id, started, DateTimeOffset.UtcNow, files);
             foreach (var (name, text) in ExportManifest.Of(summary, files))

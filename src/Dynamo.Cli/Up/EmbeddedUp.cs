@@ -41,6 +41,7 @@ internal static class EmbeddedUp
             HttpPort = options.Http,
             RiakPort = options.RiakPort(0),
             DynamoDbPort = DynamoDbOption.FirstPort(options),
+            TriggerTargets = options.TriggerTargets,
             IsDynamoDbOptional = true,
             DataFolder = options.InMemory ? null : options.Data,
             Buffer = options.Engine == "buffered" ? new BufferLimits() : null,

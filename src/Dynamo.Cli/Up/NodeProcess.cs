@@ -148,6 +148,8 @@ internal sealed record NodeLaunch(string Program, UpOptions Options, int Index)
         .. Setting("dynamo.http.port", $"{Options.HttpPort(Index)}"),
         .. Options.RiakPort(Index) is { } riak ? Setting("dynamo.riak.port", $"{riak}") : [],
         .. Options.DynamoDbPort(Index) is { } dynamoDb ? Setting("dynamo.dynamodb.port", $"{dynamoDb}") : [],
+        .. Options.TriggerTargets is [] || !SupportsTriggers(Program) ? []
+            : Setting(Platform.TriggerTarget.Setting, $"[{string.Join(',', Options.TriggerTargets.Select(Quoted))}]"),
         .. Options.RegionSettings.SelectMany(static setting => Setting(setting.Key, setting.Value)),
         .. Setting("dynamo.storage.folder", Options.Folder(Index)),
         .. Setting("dynamo.storage.engine", Options.Engine),
@@ -165,6 +167,11 @@ internal sealed record NodeLaunch(string Program, UpOptions Options, int Index)
 
     /// <summary>Returns whether a node program supports the DynamoDB API. Older ones reject the setting.</summary>
     public static bool SupportsDynamoDb(string program) => Includes(program, "Dynamo.DynamoDb.dll");
+
+    // Releases before 0.9.0 reject the setting.
+    private static bool SupportsTriggers(string program) =>
+        Path.Combine(Path.GetDirectoryName(Path.GetFullPath(program))!, "Dynamo.Core.dll") is var core
+        && (!File.Exists(core) || FileVersionInfo.GetVersionInfo(core) is not { FileMajorPart: 0, FileMinorPart: < 9 });
 
     private static bool Includes(string program, string assembly)
     {

@@ -64,6 +64,8 @@ internal sealed record UpOptions
         else if (DynamoDbOption.Validate(this) is { } error) errors.Add(error);
         if (Partitions is < 8 or > 65536 || !int.IsPow2(Partitions))
             errors.Add($"--partitions is {Partitions}; it must be a power of two, 8 to 65536.");
+        if (TriggerTargets.Any(static target => TriggerTarget.Parse(target) is null))
+            errors.Add($"--trigger-target must be {TriggerTarget.UrlRule}.");
         return errors.Count == 0 ? null : DynamoError.Invalid(string.Join(' ', errors));
     }
 
@@ -82,6 +84,9 @@ internal sealed record UpOptions
 
     /// <summary>The value of <c>--dynamodb</c>, a port or "off"; null if it was not specified.</summary>
     public string? DynamoDb { get; init; }
+
+    /// <summary>The URL prefixes that stream triggers may call.</summary>
+    public IReadOnlyList<string> TriggerTargets { get; init; } = [];
 
     /// <summary>The cluster's region if several are started, otherwise null.</summary>
     public string? Region { get; init; }

@@ -1,4 +1,6 @@
+using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Dynamo.Telemetry;
 using Microsoft.Extensions.Logging;
 
@@ -56,6 +58,9 @@ internal sealed class DynamoDbService
 
     public ObjectStorage Objects { get; init; }
 
+    /// <summary>The transport of stream triggers, which a service that runs them must have.</summary>
+    public ITriggerSender? TriggerSender { get; init; }
+
     public Region Region { get; }
 
     /// <summary>A random id of this process, other than 0.</summary>
@@ -78,6 +83,14 @@ internal sealed class DynamoDbService
         if (WhyUnavailable() is { } reason) throw ApiException.Unavailable(reason);
         var call = new ApiCall(this, request, response) { InvocationId = invocationId };
         return call.Admission.LeaveAfter(operation.Run(call)).Unwrap();
+    }
+
+    /// <summary>Runs a call of the node's own, with every permission, and discards its response.</summary>
+    public async Task Call(ApiOperation operation, JsonObject request)
+    {
+        using var json = RequestJson.Parse(Encoding.UTF8.GetBytes(request.ToJsonString()));
+        using var response = new ResponseBody();
+        await Run(operation, new RequestReader(json.RootElement), response.Json).ConfigureAwait(false);
     }
 
     /// <summary>Returns the reason why the node cannot serve calls, or null if it can.</summary>

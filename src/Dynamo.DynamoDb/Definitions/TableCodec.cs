@@ -14,7 +14,9 @@ internal static class TableCodec
 {
     // The second format has members for streams, backups or restores, and needs protocol level 8.
     // The third has replicas, and needs level 9. The fourth, for off-site backups and vectors, needs level 10.
-    private const int Format = 1, FormatWithHistory = 2, FormatWithReplicas = 3, NewestFormat = 4;
+    // The fifth has triggers, and needs level 11.
+    private const int Format = 1, FormatWithHistory = 2, FormatWithReplicas = 3, FormatWithOffsite = 4;
+    private const int NewestFormat = 5;
 
     private static readonly JsonSerializerOptions Options = new()
     {
@@ -66,7 +68,9 @@ internal static class TableCodec
         json.WriteStartObject();
         json.WriteNumber(
             "format",
-            table is { History.Offsite: not null } or { Filling.IsOffsite: true } or { HasVectors: true } ? NewestFormat
+            !table.Triggers.IsEmpty ? NewestFormat
+            : table is { History.Offsite: not null } or { Filling.IsOffsite: true } or { HasVectors: true }
+                ? FormatWithOffsite
             : table.NeedsExactWrites ? FormatWithReplicas
             : table is { History: null, Archived: null, Filling: null, Holds.IsEmpty: true }
                 ? Format
@@ -103,6 +107,7 @@ internal static class TableCodec
         WriteOptional(json, "filling", table.Filling);
         WriteOptional(json, "transfer", table.Transfer);
         WriteOptional(json, "holds", table.Holds.IsEmpty ? null : table.Holds.ToArray());
+        WriteOptional(json, "triggers", table.Triggers.IsEmpty ? null : table.Triggers.ToArray());
         json.WriteEndObject();
     }
 
@@ -141,6 +146,7 @@ internal static class TableCodec
             Filling = ReadOptional<CopyJob>(json, "filling"),
             Transfer = ReadOptional<TransferMark>(json, "transfer"),
             Holds = [.. ReadOptional<CopyHold[]>(json, "holds") ?? []],
+            Triggers = [.. ReadOptional<TriggerDefinition[]>(json, "triggers") ?? []],
             Settings = new TableSettings
             {
                 IsOnDemand = json.GetProperty("on_demand").GetBoolean(),

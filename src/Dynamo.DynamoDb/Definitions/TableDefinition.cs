@@ -87,6 +87,9 @@ internal sealed partial record TableDefinition(string Name, string Id, KeyAttrib
     /// <summary>The replicas, or null if the table has never had one in another region.</summary>
     public ReplicaSet? Replicas { get; init; }
 
+    /// <summary>The stream triggers, by name. No copy of the table has them.</summary>
+    public ImmutableArray<TriggerDefinition> Triggers { get; init; } = [];
+
     public string Arn => ArnOf(Name, Region);
 
     /// <summary>The protocol's <c>TableStatus</c>.</summary>

@@ -39,6 +39,7 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
     private Task Route(HttpContext context)
     {
         if (_isStopping || service.Node.IsStopping()) context.Response.Headers.Connection = "close";
+        if (TriggerCalls.Includes(context.Request)) return TriggerCalls.Reject(context);
         if (context.Request.Method == "POST") return Serve(context, grant: null);
         if (context.Request.Method is "GET" or "HEAD") return CheckHealth(context);
         // This includes the CORS preflight of an origin that is not listed.

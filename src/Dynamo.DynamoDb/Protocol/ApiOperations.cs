@@ -62,9 +62,10 @@ internal static class ApiOperations
     private static readonly Lazy<FrozenDictionary<string, ApiOperation>> ByTarget = new(static () =>
         Served.ToFrozenDictionary(static operation => operation.Target, StringComparer.Ordinal));
 
-    /// <summary>DynamoDB's operations, and those of replication and off-site backups.</summary>
+    /// <summary>DynamoDB's operations, and those of replication, off-site backups and triggers.</summary>
     public static IEnumerable<ApiOperation> Served =>
-        All.Concat(PeerOperations.All).Concat(ReplicaAdministration.All).Concat(OffsiteOperations.All);
+        All.Concat(PeerOperations.All).Concat(ReplicaAdministration.All).Concat(OffsiteOperations.All)
+            .Concat(TriggerOperations.All);
 
     /// <summary>Returns whether only the nodes of other regions call an operation.</summary>
     public static bool IsBetweenRegions(this ApiOperation operation) =>

@@ -9,7 +9,7 @@ internal static class CallAudit
     private static readonly string[] Members =
     [
         "TableName", "ResourceArn", "BackupArn", "SourceTableName", "SourceTableArn", "TargetTableName", "IndexName",
-        "BackupName", "RegionName", "TableArn", "S3Bucket", "S3Prefix", "S3KeyPrefix",
+        "BackupName", "RegionName", "TableArn", "S3Bucket", "S3Prefix", "S3KeyPrefix", "TriggerName",
     ];
 
     // Tags' values and the filters of exports are left out, because they can hold user data.
@@ -29,6 +29,8 @@ internal static class CallAudit
         .. Below("TimeToLiveSpecification", "Enabled", "AttributeName"),
         "ContributorInsightsAction", "ContributorInsightsMode", "Tags.Key", "TagKeys", "MultiRegionConsistency",
         "RestoreDateTime", "UseLatestRestorableTime", "AcceptPartial",
+        "From", "FromTime", "BatchSize", "TimeoutSeconds", "Concurrency", "Events", "MaxAttempts", "DeadLetterTable",
+        "AcceptGap", "SequenceNumber", "TableDeleted",
     ];
 
     public static void Record(
@@ -63,8 +65,12 @@ internal static class CallAudit
             var target = HttpAudit.TargetIn(json.RootElement, Members);
             if (operation.Name == "ImportTable")
                 target = $"{TargetIn("TableCreationParameters")},{TargetIn("S3BucketSource")}";
+
+            // A trigger's URL is left out if it is invalid, because it may then have a password.
+            var hasUrl = Platform.TriggerTarget.ParseUrl($"{JsonInput.Member(json.RootElement, "Url")}") is not null;
+            var changes = hasUrl ? ["Url", .. Changes] : Changes;
             if (operation.Name != "Forward")
-                return (operation.Name, target, HttpAudit.ChangesIn(json.RootElement, Changes));
+                return (operation.Name, target, HttpAudit.ChangesIn(json.RootElement, changes));
             var request = new RequestReader(json.RootElement).Structure("Request");
             var name = request?.String("operation");
             var forwarded = ApiOperations.All.FirstOrDefault(known => known.Name == name) ?? operation;

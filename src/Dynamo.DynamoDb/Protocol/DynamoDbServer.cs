@@ -40,8 +40,9 @@ internal sealed class DynamoDbServer : ITableApi, IAsyncDisposable
         var secrets = new Secrets(node, new HttpOptions(), "The console");
         var api = new DynamoDbServer(ServiceOf(node, http, settings, region), http, secrets, server: null);
 
-        // Any node can be the one that replicates a global table, or uploads the off-site backups.
-        if (region is { Peers.IsEmpty: false } || http.Offsite is not null) api.StartSweep();
+        // Any node can be the one that replicates a global table, uploads the off-site backups, or runs a trigger.
+        if (region is { Peers.IsEmpty: false } || http.Offsite is not null || http.TriggerTargets() is not [])
+            api.StartSweep();
         return api;
     }
 
@@ -145,13 +146,18 @@ internal sealed class DynamoDbServer : ITableApi, IAsyncDisposable
         if (_sweep.IsValueCreated) await _sweep.Value.ConfigureAwait(false);
         _secrets.Dispose();
         Service.Objects.Dispose();
+        (Service.TriggerSender as IDisposable)?.Dispose();
     }
+
+    /// <summary>Starts the background jobs, unless they are running.</summary>
+    public void StartSweep() => _ = _sweep.Value;
 
     private static DynamoDbService ServiceOf(INodePort node, HttpOptions http, NodeSettings settings, Region? region) =>
         new(node, http.Time, http.Log, settings.RequestTimeout, region)
         {
             Operations = ApiOperations.All,
             Objects = new ObjectStorage(http.S3, http.Time) { Offsite = http.Offsite },
+            TriggerSender = new HttpTriggerSender(http),
             StreamRetention = settings.StreamRetention,
             FreeDiskBytes = () => node.Reading().Store.FreeBytes,
             MaxValueBytes = settings.MaxValueBytes,
@@ -159,6 +165,4 @@ internal sealed class DynamoDbServer : ITableApi, IAsyncDisposable
             Admission = new TableAdmission(
                 node, http.Time, settings, http.MaxConcurrentRequests, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes),
         };
-
-    private void StartSweep() => _ = _sweep.Value;
 }

@@ -6,6 +6,7 @@ internal static class TableJobs
     public static Job[] Of(DynamoDbService service) =>
     [
         new Replicator(service),
+        new TriggerJob(service),
         new FillJob(service),
         new TransferJob(service),
         new CaptureJob(service.Histories),

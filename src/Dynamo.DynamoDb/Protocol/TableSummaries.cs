@@ -39,6 +39,7 @@ internal static class TableSummaries
             var archive = withHistories ? OrNull(catalog.ListArchive()) : null;
             var offsite = ReadOffsite(catalog.Store, all);
             var tasks = TaskSummaries.Read(catalog.Store, all);
+            var triggers = ReadTriggers(catalog.Store, all, archive);
             var states = all.Count == 0 ? null : await OrNull(catalog.Store.ReadStates()).ConfigureAwait(false);
             List<TableSummary> summaries = [];
             foreach (var table in all) summaries.Add(await Summarize(catalog, table, states).ConfigureAwait(false));
@@ -49,6 +50,7 @@ internal static class TableSummaries
             {
                 Offsite = images is null ? backups : await images.AddTo(backups).ConfigureAwait(false),
                 Tasks = archived is null ? running.Add(TaskSummaries.Unknown("The backups cannot be read.")) : running,
+                Triggers = await triggers.ConfigureAwait(false),
                 DamagedBackups = DamagedIn(archived ?? []),
                 Histories = histories is null ? null : await histories.ConfigureAwait(false),
             };
@@ -66,6 +68,13 @@ internal static class TableSummaries
         return sizes.Where(static size => size.LogBytes + size.BackupBytes > 0).ToImmutableSortedDictionary(
             static size => size.Table, static size => new HistorySummary(size.LogBytes, size.BackupBytes),
             StringComparer.Ordinal);
+    }
+
+    private static async Task<ImmutableArray<TriggerSummary>> ReadTriggers(
+        TableStore store, IEnumerable<TableDefinition> tables, Task<IReadOnlyList<TableDefinition>?>? archive)
+    {
+        var archived = archive is null ? null : await TableRuntime.Join(archive).ConfigureAwait(false);
+        return await TriggerStatus.Read(store, tables.Concat(archived ?? [])).ConfigureAwait(false);
     }
 
     private static ImmutableArray<DamagedBackup> DamagedIn(IEnumerable<TableDefinition> archive) =>

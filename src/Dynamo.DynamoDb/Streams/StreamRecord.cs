@@ -22,6 +22,10 @@ internal sealed class StreamRecord
     /// <summary>The position from which the record is read first.</summary>
     public ShardIterator Position => _position;
 
+    public string SequenceNumber => field ??= _stream.SequenceNumber(_position.Shard, _position.Page, _position.Index);
+
+    public string EventName => _change.Old is null ? "INSERT" : _change.New is null ? "REMOVE" : "MODIFY";
+
     /// <summary>The time of the change, of which the record shows only whole seconds.</summary>
     public DateTimeOffset Time => DateTimeOffset.UnixEpoch + TimeSpan.FromMicroseconds(_change.Time);
 
@@ -39,26 +43,27 @@ internal sealed class StreamRecord
             : new StreamRecord(stream, position, change, old, next);
     }
 
-    public void Write(Utf8JsonWriter json)
+    public void Write(Utf8JsonWriter json, bool isForLambda = false)
     {
         json.WriteString("eventID", $"{_position.Log:x16}{_position.Shard:x2}{_position.Page:x11}{_position.Index:x3}");
-        json.WriteString("eventName", _change.Old is null ? "INSERT" : _change.New is null ? "REMOVE" : "MODIFY");
+        json.WriteString("eventName", EventName);
         json.WriteString("eventVersion", "1.1");
         json.WriteString("eventSource", "aws:dynamodb");
+        if (isForLambda) json.WriteString("eventSourceARN", _stream.Arn);
         json.WriteString("awsRegion", _stream.Table.Region);
         json.WriteStartObject("dynamodb");
         json.WriteNumber("ApproximateCreationDateTime", _change.Time / 1_000_000);
         Write(json, "Keys", _keys);
         Write(json, "NewImage", _new);
         Write(json, "OldImage", _old);
-        json.WriteString("SequenceNumber", _stream.SequenceNumber(_position.Shard, _position.Page, _position.Index));
+        json.WriteString("SequenceNumber", SequenceNumber);
         json.WriteNumber("SizeBytes", Size);
         json.WriteString("StreamViewType", _stream.Definition.ViewType);
         json.WriteEndObject();
         if (!_change.IsExpiry) return;
         json.WriteStartObject("userIdentity");
-        json.WriteString("PrincipalId", "dynamodb.amazonaws.com");
-        json.WriteString("Type", "Service");
+        json.WriteString(isForLambda ? "principalId" : "PrincipalId", "dynamodb.amazonaws.com");
+        json.WriteString(isForLambda ? "type" : "Type", "Service");
         json.WriteEndObject();
     }
 

@@ -56,7 +56,9 @@ internal sealed class HistoryMaintenance(DynamoDbService service)
             });
         }
 
-        if (table.KeepsItems || table.History is { Streams: [_, ..] } or { Offsite: not null })
+        // A deleted table's trigger that has missed records is reported until an operator deletes it.
+        if (table.KeepsItems || table.History is { Streams: [_, ..] } or { Offsite: not null }
+            || table.Triggers.Any(static trigger => trigger.Mode != TriggerMode.Ended))
             await Trim(table, now, forOffsite ?? TimeSpan.Zero, cancel);
         else if (table.History is null || await Delete(table, table.History.Log, cancel))
             await Catalog.RemoveFromArchive(table);
@@ -96,12 +98,17 @@ internal sealed class HistoryMaintenance(DynamoDbService service)
             History = table.History is not { } history ? null : history with
             {
                 Streams = history.Streams.RemoveAll(
-                    stream => !stream.Ends.IsEmpty && stream.DisabledAt + service.StreamRetention < now),
+                    stream => !stream.Ends.IsEmpty && stream.DisabledAt + service.StreamRetention < now
+                        && !IsAwaited(table, stream, now)),
                 Offsite = history.Offsite == ended ? null : history.Offsite,
                 RecoveryDays =
                     table.Archived?.CreatedAt.AddDays(history.RecoveryDays) < now ? 0 : history.RecoveryDays,
             },
         };
+
+    private static bool IsAwaited(TableDefinition table, StreamDefinition stream, DateTimeOffset now) =>
+        now - stream.DisabledAt < TriggerDefinition.MaxRetention
+        && table.Triggers.Any(trigger => trigger.Mode != TriggerMode.Ended && trigger.Stream == stream.CreatedAt);
 
     private async Task Trim(TableDefinition table, DateTimeOffset now, TimeSpan forOffsite, CancellationToken cancel)
     {
@@ -110,8 +117,9 @@ internal sealed class HistoryMaintenance(DynamoDbService service)
         var forRecovery = history.RecoveryDays == 0 ? TimeSpan.Zero : TimeSpan.FromDays(history.RecoveryDays) + Margin;
         var log = new TableLog(Store, table);
         var forPeers = await ReplicaStatus.RetentionOf(Store, table, now);
-        var oldest = await log.CheckpointsUntil(now - new[] { forStreams, forRecovery, forPeers, forOffsite }.Max())
-            .FirstOrDefaultAsync(cancel);
+        var forTriggers = await TriggerStatus.RetentionOf(service, table);
+        var retention = new[] { forStreams, forRecovery, forPeers, forOffsite, forTriggers }.Max();
+        var oldest = await log.CheckpointsUntil(now - retention).FirstOrDefaultAsync(cancel);
         if (oldest is null) return;
         var extent = await log.ReadExtent();
         if (!extent.IsPurged || extent.Starts.Zip(oldest.Before).Any(static pair => pair.First.Page < pair.Second.Page))

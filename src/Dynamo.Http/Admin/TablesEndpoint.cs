@@ -68,6 +68,12 @@ internal static class TablesEndpoint
             json.WriteString("arn", backup.Arn);
             json.WriteString("damage", backup.Damage);
         });
+        if (!listing.Triggers.IsEmpty)
+        {
+            json.WritePropertyName("triggers");
+            JsonSerializer.Serialize(json, listing.Triggers, SnakeCase);
+        }
+
         if (listing.Offsite is { } offsite)
         {
             json.WritePropertyName("offsite");

@@ -1,4 +1,4 @@
-// The outages, background tasks and damaged backups of tables.
+// The outages, background tasks, triggers and damaged backups of tables.
 import { bar, h, table } from "./dom.js";
 import { bannerOf } from "./findings.js";
 import { count, rate, utcTime } from "./format.js";
@@ -35,14 +35,28 @@ const taskColumns = [
   { title: "Last error", cell: (task) => (task.last_error ? h("span", { class: "wrong" }, task.last_error) : "–") },
 ];
 
+const triggerKinds = { active: "good", paused: "busy", ended: "busy" };
+
+const triggerColumns = [
+  { title: "Table", cell: (trigger) => [trigger.table, trigger.table_deleted && chip("busy", "deleted")] },
+  { title: "Trigger", cell: ({ name, state }) => [name, chip(triggerKinds[state] ?? "bad", state)] },
+  { title: "Handler", cell: ({ options }) => options.url },
+  { title: "Lag", class: "number", cell: ({ lag_seconds: lag }) => (lag === null ? "–" : `${count(Math.round(lag))} s`) },
+  { title: "Dead letters", class: "number", cell: (trigger) => count(trigger.dead_letters) },
+  { title: "Last error", cell: ({ error }) => (error ? h("span", { class: "wrong" }, error) : "–") },
+];
+
 // Returns the parts of an /admin/tables response about the table with a name, or about all tables.
 export function healthCards(listing, name) {
   const tasks = (listing?.tasks ?? []).filter((task) => !name || task.table === name);
   const findings = (listing?.findings ?? []).filter(({ subject }) => !name || subject === name).slice(0, MAX_TASKS);
+  const triggers = (listing?.triggers ?? []).filter((trigger) => !name || trigger.table === name);
   const offsite = !name && listing?.offsite;
   return [
     findings.map(bannerOf).map(([kind, ...content]) => h("p", { class: `banner ${kind}` }, ...content)),
     offsite && card("offsite", "Off-site backups", offsite.lines.map((line) => h("p", null, line))),
+    triggers.length > 0 && card(name ? "table-triggers" : "triggers", "Stream triggers",
+      h("div", { class: "scrolls" }, table("triggers", triggerColumns, triggers, () => null))),
     tasks.length > 0 && card(name ? "table-tasks" : "tasks", "Background tasks", table("tasks", taskColumns, tasks.slice(0, MAX_TASKS), () => null),
       tasks.length > MAX_TASKS && h("p", { class: "quiet" }, `And ${count(tasks.length - MAX_TASKS)} more.`)),
   ];

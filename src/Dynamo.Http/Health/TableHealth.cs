@@ -16,7 +16,7 @@ internal static class TableHealth
 
     /// <inheritdoc cref="NodeChecks.Of"/>
     public static IEnumerable<HealthFinding> Of(JsonObject listing) =>
-        Read(listing) ?? [.. Replicas(listing), .. Jobs(listing)];
+        Read(listing) ?? [.. Replicas(listing), .. Jobs(listing), .. TriggerHealth.Of(listing)];
 
     public static HealthFinding Unreadable(string error) => new(
         Unknown, "tables", "", $"Tables, their tasks and their backups cannot be checked: {error}", "");

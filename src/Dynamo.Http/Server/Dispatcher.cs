@@ -45,6 +45,8 @@ internal sealed class Dispatcher : IAsyncDisposable
                 http.Response.Headers.RetryAfter = "1";
                 await HttpResponses.Text(http, 503, stopping).ConfigureAwait(false);
             }
+            else if (TriggerCalls.Includes(http.Request))
+                await TriggerCalls.Reject(http).ConfigureAwait(false);
             else if (SingleValueHeaders.Normalize(http.Request.Headers) is { } duplicateError)
                 await HttpResponses.Error(http, 400, duplicateError).ConfigureAwait(false);
             else if (TargetNodeCheck.Check(http.Request.Headers, _node) is { } misdirected)

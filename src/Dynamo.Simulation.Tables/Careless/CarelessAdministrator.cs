@@ -30,6 +30,9 @@ internal sealed class CarelessAdministrator(TableCluster cluster, RunJournal jou
     /// <summary>The error of the last attempt to accept the loss, or null if that has succeeded.</summary>
     public string? LastRejection { get; private set; }
 
+    /// <summary>The action to run between stopping all nodes and starting them from their backups.</summary>
+    public Action? OnRestore { get; init; }
+
     private List<SimulatedNode> Members => _inventory.FindAll(static node => !node.IsGone);
 
     private List<SimulatedNode> Running => Members.FindAll(static node => node.Machine is not null);
@@ -126,7 +129,7 @@ internal sealed class CarelessAdministrator(TableCluster cluster, RunJournal jou
     private void BackUp(SimulatedNode node) => _backups[node] = node.Disk.Durable.Clone();
 
     // The backups differ in age. Like the restore of a whole cluster, this gives every node a new voter id.
-    private void RestoreCluster()
+    public void RestoreCluster()
     {
         journal.Situations.Add("a restored cluster");
         foreach (var (node, backup) in _backups)
@@ -139,6 +142,7 @@ internal sealed class CarelessAdministrator(TableCluster cluster, RunJournal jou
         }
 
         ReportDamage();
+        OnRestore?.Invoke();
         foreach (var node in _backups.Keys) _simulator.Start(node);
         _backups.Clear();
     }

@@ -6,13 +6,15 @@ internal sealed class CarelessPhase
     private readonly TableCluster _cluster;
     private readonly CarelessAdministrator _administrator;
     private readonly CarelessTableOperator _operator;
+    private readonly CarelessTriggerOperator _triggers;
     private readonly PromiseChecker _checker;
 
     public CarelessPhase(TableCluster cluster, RunJournal journal)
     {
         _cluster = cluster;
         _checker = new PromiseChecker(cluster, journal);
-        _administrator = new CarelessAdministrator(cluster, journal, _checker.OnDamage);
+        _triggers = new CarelessTriggerOperator(cluster, journal);
+        _administrator = new(cluster, journal, _checker.OnDamage) { OnRestore = _triggers.OnRestore };
         _operator = new CarelessTableOperator(cluster, journal, _checker);
     }
 
@@ -23,9 +25,11 @@ internal sealed class CarelessPhase
     {
         _cluster.Simulator.Trace.WriteLine(_cluster.Now, "", "the careless operator begins");
         var violation = Await("filling a table", _operator.Prepare);
+        if (Random.Chance(0.4)) violation ??= Await("creating a trigger", () => _triggers.Create(_checker.Tables[0]));
         for (var rounds = Random.Chance(0.25) ? 2 : 1; rounds > 0; rounds--)
             violation ??= Await("recovering from a disaster", RunRound);
-        return violation ?? Await("the careless operator's final reads", _checker.Finish);
+        return violation ?? Await("the careless operator's final reads", _checker.Finish)
+            ?? Await("the careless operator's triggers", _triggers.Finish);
     }
 
     private string? Await(string name, Func<Task> step)
@@ -55,6 +59,8 @@ internal sealed class CarelessPhase
         while (count-- > 0)
         {
             _cluster.Start("a command", Random.Chance(0.2) ? _administrator.IssueCommand : _operator.IssueCommand);
+            if (Random.Chance(0.1))
+                _cluster.Start("a trigger command", () => _triggers.IssueCommand(_cluster.Pick(_checker.Tables)));
             _cluster.Start("checking a table", _checker.CheckAny);
             await _cluster.Delay(Random.Chance(0.3) ? Random.Jitter(Second / 50) : Random.Jitter(Second));
         }

@@ -89,6 +89,11 @@ internal sealed record IndexResult(Lifetime Index, string Group, MapOperation Re
 internal sealed record StreamJournal(string Arn, Lifetime Life)
 {
     public List<ChangeRecord> Records { get; } = [];
+
+    /// <summary>The records as the Streams API has returned them.</summary>
+    public List<System.Text.Json.JsonElement> Received { get; } = [];
+
+    public bool IsConsumed { get; set; }
 }
 
 /// <summary>A stream record, with the time at which it was received.</summary>

@@ -8,6 +8,7 @@ internal sealed class StreamConsumer(TableCluster cluster, RunJournal journal, R
         var description = await cluster.Insist("DescribeStream", new { StreamArn = stream.Arn });
         await Task.WhenAll(
             description.Body.List("StreamDescription", "Shards").Select(shard => Read(shard.Text("ShardId")!)));
+        stream.IsConsumed = true;
     }
 
     private async Task Read(string shard)
@@ -20,6 +21,7 @@ internal sealed class StreamConsumer(TableCluster cluster, RunJournal journal, R
             var response = await cluster.Insist("GetRecords", request, "TrimmedDataAccessException");
             if (!response.IsOk) journal.Report(TableChecker.Streams, $"{stream.Arn} was trimmed before it expired.");
             var records = response.Body.List("Records");
+            stream.Received.AddRange(records);
             foreach (var record in records)
             {
                 var change = record.GetProperty("dynamodb");

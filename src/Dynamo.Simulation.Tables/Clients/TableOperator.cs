@@ -12,6 +12,7 @@ internal sealed class TableOperator(TableCluster cluster, RunJournal journal, st
     private Task _previous = Task.CompletedTask;
     private bool _hasRecovery;
     private string? _kind;
+    private TriggerOperator? _trigger;
 
     private TableJournal Table => journal.Tables.FindLast(table => table.Name == name)!;
 
@@ -51,7 +52,9 @@ internal sealed class TableOperator(TableCluster cluster, RunJournal journal, st
         if (_kind is not null && Table.Indexes is [.., { IsOn: true }]) await cluster.Until(IsConverted);
         for (var value = 0; value < 2 && Table.Indexes is [.., { IsOn: true }]; value++)
             await cluster.Until(() => clients.QueryIndex(Table, ItemNames.GroupOf(value)));
-        if (Table.Streams is [.., { Life.IsOn: true }]) await ToggleStream();
+        if (Table.Streams is not [.., { Life.IsOn: true }]) return;
+        await _trigger!.TryCreate();
+        await ToggleStream();
     });
 
     private void Enqueue(Func<Task> work)
@@ -156,6 +159,8 @@ internal sealed class TableOperator(TableCluster cluster, RunJournal journal, st
         var stream = new StreamJournal((await Describe()).Text("LatestStreamArn")!, life);
         Table.Streams.Add(stream);
         cluster.Start($"reading {stream.Arn}", new StreamConsumer(cluster, journal, Requests.Of(Table), stream).Run);
+        _trigger = new TriggerOperator(cluster, journal, name, stream);
+        if (_random.Chance(0.7)) await _trigger.TryCreate();
     }
 
     private async Task<JsonElement> Describe() =>

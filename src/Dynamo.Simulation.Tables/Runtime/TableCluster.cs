@@ -50,6 +50,9 @@ internal sealed class TableCluster
     /// <summary>The location of off-site backups for the processes that start from now on, or null.</summary>
     public SimulatedBucket? Bucket { get; set; }
 
+    /// <summary>The handlers of triggers, by URL.</summary>
+    public Dictionary<string, SimulatedHandler> Handlers { get; } = [];
+
     /// <summary>Returns the microseconds for which a request of the table layer waits before it starts.</summary>
     public Func<ClientRequest, int> Lag { get; init; } = static _ => 0;
 
@@ -103,7 +106,7 @@ internal sealed class TableCluster
 
     /// <summary>Sends a call once, to the given node or to a random member that is not paused.</summary>
     public Task<ApiResponse> Call(string operation, object request, SimulatedNode? node = null) => Call(
-        ApiOperations.All.Concat(ReplicaAdministration.All).Concat(OffsiteOperations.All)
+        ApiOperations.All.Concat(ReplicaAdministration.All).Concat(OffsiteOperations.All).Concat(TriggerOperations.All)
             .First(known => known.Name == operation),
         JsonSerializer.SerializeToUtf8Bytes(request, Json), node);
 

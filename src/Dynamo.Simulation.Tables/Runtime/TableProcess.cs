@@ -26,6 +26,7 @@ internal sealed class TableProcess : INodeLayer, ILogger
         {
             StreamRetention = settings.StreamRetention,
             Objects = cluster.Bucket?.Connect(time) ?? new ObjectStorage(null, time),
+            TriggerSender = new SimulatedSender(cluster, node),
             Operations = ApiOperations.All,
             Store = { Limits = cluster.Limits with { RemoveMarkersEvery = cluster.RemoveMarkersEvery } },
         };

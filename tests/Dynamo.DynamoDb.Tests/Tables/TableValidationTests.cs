@@ -87,7 +87,7 @@ public sealed partial class TableValidationTests
     }
 
     [Theory]
-    [InlineData("""{"format":5}""", "Upgrade this node")]
+    [InlineData("""{"format":6}""", "Upgrade this node")]
     [InlineData("""{"format":1,"keys":[]}""", "malformed")]
     [InlineData("[", "malformed")]
     public void An_unreadable_definition_is_reported(string stored, string message)

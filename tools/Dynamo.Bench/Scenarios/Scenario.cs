@@ -119,6 +119,10 @@ internal sealed record Scenario(
         {
             Schedule = DynamoDbScenario.Schedule,
         },
+        new("dynamodb-triggers", false, "a trigger's throughput and delay, and idle triggers", TriggersScenario.Round)
+        {
+            Schedule = TriggersScenario.Schedule,
+        },
         new("offsite-cost", false, "the CPU time of off-site backups at 200 writes/s", OffsiteScenario.Cost)
         {
             Schedule = DynamoDbScenario.Schedule,
@@ -268,6 +272,7 @@ internal sealed record Scenario(
         .. DynamoDbScenario.Comparisons,
         .. PatternsScenario.Comparisons,
         StreamsScenario.Comparison,
+        TriggersScenario.Comparison,
         .. TasksScenario.Comparisons,
         .. OffsiteScenario.Comparisons,
         QueueScenario.Comparison,
@@ -293,6 +298,7 @@ internal sealed record Scenario(
         .. LargeScenario.Limits,
         PatternsScenario.Limit,
         .. StreamsScenario.Limits,
+        .. TriggersScenario.Limits,
         .. RegionsScenario.Limits,
         RegionLoadScenarios.Limit,
         .. TasksScenario.Limits,

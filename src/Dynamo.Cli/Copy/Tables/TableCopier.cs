@@ -62,6 +62,8 @@ internal sealed class TableCopier(ITableSource source, TableRun run, long number
         if (!run.Options.IsOwnBackup)
             foreach (var difference in CopiedHistory.Differences(table, copy))
                 run.Report.Warn($"{TableSelection.Subject(copy.Name)}: {difference}");
+        foreach (var name in table.Triggers.Select(static it => it.Name).Except(copy.Triggers.Select(it => it.Name)))
+            run.Report.Warn($"{TableSelection.Subject(copy.Name)}: the trigger {name} is not copied.");
         var tally = Begin(table);
         var note = ScanNote(copy);
         var pass = JsonSerializer.Deserialize<Pass?>(run.Checkpoint.GetSetting(note) ?? "null");

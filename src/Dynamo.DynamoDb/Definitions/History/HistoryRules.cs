@@ -30,7 +30,7 @@ internal static class HistoryRules
 
         /// <summary>Returns the definition without its log, streams, recovery and jobs, for a copy elsewhere.</summary>
         public TableDefinition WithoutHistory() =>
-            table with { History = null, Archived = null, Filling = null, Holds = [], Replicas = null };
+            table with { History = null, Archived = null, Filling = null, Holds = [], Replicas = null, Triggers = [] };
 
         /// <summary>Returns the definition as another's successor: capture that begins now is not complete.</summary>
         public TableDefinition Following(TableDefinition previous, DateTimeOffset now) =>

@@ -1,0 +1,50 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>The job that delivers stream records to handlers. See docs/design/stream-triggers.md.</summary>
+/// <remarks>Its steps are not limited in number, because hanging handlers would take every slot.</remarks>
+internal sealed class TriggerJob(DynamoDbService service) : Job("Running the triggers of the table", int.MaxValue)
+{
+    public const string Kind = "trigger";
+
+    // The lanes of a larger table are spread over several nodes, each of which polls its log.
+    private const int LanesPerWatch = 4;
+
+    private Dictionary<string, LogWatch> _watches = [];
+
+    public override TimeSpan? RetryAfter => TimeSpan.FromSeconds(1);
+
+    public DynamoDbService Service => service;
+
+    /// <summary>The limit on the log pages in memory.</summary>
+    public TaskSlots Reads { get; } = new(8);
+
+    /// <summary>The limit on the records that wait for their handlers.</summary>
+    public ByteBudget Memory { get; } = new(32 << 20);
+
+    public override async ValueTask<IEnumerable<JobStep>?> Due(JobPoll poll)
+    {
+        // A table that has just been deleted can be listed twice.
+        var groups =
+            from table in (await poll.WithArchive()).Where(static it => it.Triggers is not []).DistinctBy(it => it.Id)
+            from trigger in table.Triggers
+            where trigger.Mode == TriggerMode.Running && trigger.Generation == table.History?.Generation
+            let stream = trigger.StreamIn(table)
+            where stream is not null
+            from index in Enumerable.Range(0, TriggerLane.CountOf(trigger))
+            group new TriggerLane(this, new TableStream(table, stream), trigger, index)
+                by $"{table.History!.Log}-{index / LanesPerWatch}";
+        var (steps, watches) = (new List<JobStep>(), new Dictionary<string, LogWatch>());
+        foreach (var lanes in groups)
+        {
+            var (table, owners) = (lanes.First().Table, new WorkOwners(TableStore.ClaimKey(Kind, lanes.Key)));
+            var watch = watches[lanes.Key] = _watches.GetValueOrDefault(lanes.Key) ?? new LogWatch(this, table);
+            watch.Lanes = [.. lanes.Select(lane => Array.Find(watch.Lanes, known => known.Key == lane.Key) ?? lane)];
+            steps.Add(new JobStep(Kind, lanes.Key, table.Name, watch.Poll) { Owners = owners });
+            foreach (var lane in watch.Lanes)
+                steps.Add(new(Kind, lane.Key, table.Name, () => lane.Run(watch, poll.Cancel)) { Owners = owners });
+        }
+
+        _watches = watches;
+        return steps;
+    }
+}

@@ -1,0 +1,40 @@
+using System.Text.Json.Nodes;
+using Dynamo.Telemetry;
+using static Dynamo.Core.HealthSeverity;
+
+namespace Dynamo.Http;
+
+/// <summary>The health check of stream triggers.</summary>
+internal static class TriggerHealth
+{
+    private const double MaxLagSeconds = 60, MaxPausedLagSeconds = 86_400;
+
+    public static IEnumerable<HealthFinding> Of(JsonObject listing) =>
+        HealthJson.Each(listing["triggers"]).Select(FindingOf).OfType<HealthFinding>();
+
+    private static HealthFinding? FindingOf(JsonObject trigger)
+    {
+        var (table, name, lag) = ($"{trigger["table"]}", $"{trigger["name"]}", (double?)trigger["lag_seconds"]);
+        var (error, isDeleted) = (TerminalText.Escape($"{trigger["error"]}"), (bool?)trigger["table_deleted"] == true);
+        var resume = $"dynamo trigger resume {table} {name}{(isDeleted ? " --deleted" : "")}";
+        return $"{trigger["state"]}" switch
+        {
+            TriggerSummary.Unknown => Finding(Unknown, $"cannot be checked. {error}", ""),
+            TriggerSummary.Stopped => Finding(
+                Error, $"has stopped. {error}",
+                $"Delete it if this cluster is a copy. To continue anyway, run '{resume} --accept-gap'."),
+            TriggerSummary.Paused => Finding(
+                lag > MaxPausedLagSeconds ? Warning : Note, $"is paused, and {lag:0} s behind.", $"Run '{resume}'."),
+            TriggerSummary.Failing => Finding(
+                lag > MaxLagSeconds ? Warning : Note, $"is failing, and {lag:0} s behind. {error}",
+                "See 'dynamo trigger list'."),
+            _ when lag > MaxLagSeconds => Finding(
+                Warning, $"is {lag:0} s behind.", "Speed up its handler, or raise its batch size or concurrency."),
+            _ => null,
+        };
+
+        HealthFinding Finding(HealthSeverity severity, string cause, string remedy) => new(
+            severity, "trigger", table,
+            $"The trigger {name} of {(isDeleted ? "the deleted table " : "")}{table} {cause}", remedy);
+    }
+}

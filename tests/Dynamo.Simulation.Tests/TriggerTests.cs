@@ -1,0 +1,273 @@
+using System.Text.Json;
+using Dynamo.DynamoDb;
+using static Dynamo.Simulation.SimulatedTime;
+using static Dynamo.Simulation.Tests.QuietTables;
+
+namespace Dynamo.Simulation.Tests;
+
+/// <summary>Stream triggers in scripted situations. The tables profile adds random faults.</summary>
+[Trait("Speed", "Slow")]
+public sealed class TriggerTests
+{
+    private const long Poison = 7;
+
+    private readonly RunJournal _journal = new();
+    private QuietTables _tables = null!;
+    private int _written;
+
+    private TableCluster Cluster => _tables.Cluster;
+
+    [Fact]
+    public void A_faultless_run_delivers_each_record_once_from_the_chosen_position() => Run(async () =>
+    {
+        await Put(10);
+        await Cluster.Delay(2 * Second);
+        var time = (Epoch + Cluster.Now - Second) / 1e6;
+        await Put(10);
+        var start = await Create("start", ("From", "start"), ("BatchSize", 3));
+        var (timed, latest) = (await Create("timed", ("FromTime", time)), await Create("latest"));
+        var modified = await Create("modified", ("Events", "MODIFY"));
+        await Put(10);
+        await Cluster.Insist("PutItem", (Source with { Number = 1 }).Put("h00", 31));
+        await Cluster.Delay(20 * Second);
+        Assert.Equal(Range(1, 31), Values(start));
+        Assert.Equal(Range(11, 31), Values(timed));
+        Assert.Equal(Range(21, 31), Values(latest));
+        Assert.Equal([31], Values(modified));
+        Assert.Equal(0, Number(await modified.Status(), "lag_seconds"));
+    });
+
+    [Fact]
+    public void A_poison_record_blocks_only_its_shard_until_it_is_skipped() => Run(async () =>
+    {
+        await Put(40);
+        var all = await Create("all", ("From", "start"));
+        var handler = await Create("poisoned", RejectPoison, ("From", "start"), ("Concurrency", 1));
+        await Cluster.Delay(10 * Second);
+        var poison = all.Records.Find(static record => SimulatedHandler.ValueOf(record) == Poison);
+        var blocked = all.Records.Where(record => record.Text("eventID")![..18] == poison.Text("eventID")![..18])
+            .Select(SimulatedHandler.ValueOf).SkipWhile(static value => value != Poison).ToList();
+        Assert.InRange(blocked.Count, 2, 20);
+        Assert.Equal(Range(1, 40).Except(blocked), Values(handler));
+
+        var number = Assert.Single((await handler.Status())!.Value.List("blocked_at"));
+        var skip = handler.Request(("SequenceNumber", number));
+        await Cluster.Insist("SkipTriggerRecord", skip);
+        Assert.Equal(ApiResponse.Invalid, (await Cluster.Call("SkipTriggerRecord", skip)).Error);
+        await Cluster.Delay(5 * Second);
+        Assert.Equal(Range(1, 40).Except([Poison]), Values(handler));
+    });
+
+    [Fact]
+    public void A_poison_record_becomes_one_dead_letter_and_an_outage_causes_none() => Run(async () =>
+    {
+        await Cluster.Insist("CreateTable", JsonElement.Parse("""
+            {"TableName":"failed","BillingMode":"PAY_PER_REQUEST","KeySchema":[{"AttributeName":"id","KeyType":"HASH"}],
+             "AttributeDefinitions":[{"AttributeName":"id","AttributeType":"S"}]}
+            """));
+        await Put(20);
+        var handler = await Create(
+            "poisoned", _ => new(Cluster.Pick([401, 403, 404, 429, 502, 503, 504])),
+            ("From", "start"), ("BatchSize", 1), ("MaxAttempts", 3), ("DeadLetterTable", "failed"));
+        await _tables.Until(() => Task.FromResult(handler.Calls >= 24));
+        handler.Rejects = RejectPoison;
+        await Cluster.Insist("UpdateTrigger", handler.Request(("BatchSize", 100)));
+        await Cluster.Delay(10 * Second);
+        Assert.Equal(Range(1, 20).Except([Poison]), Values(handler));
+        var letter = Assert.Single((await Cluster.Insist("Scan", new { TableName = "failed" })).Body.List("Items"));
+        Assert.Equal($"{Poison}-h0", letter.Text("Keys", "M", "pk", "S"));
+        Assert.Equal(1, Number(await handler.Status(), "dead_letters"));
+        var loop = await Cluster.Call("CreateTrigger", new SimulatedHandler(Cluster, "failed", "loop").Request());
+        Assert.Contains("is a dead-letter table", $"{loop}");
+    });
+
+    [Fact]
+    public void A_hanging_or_paused_trigger_delays_no_other() => Run(async () =>
+    {
+        var (hanging, paused, other) = (await Create("hanging"), await Create("paused"), await Create("other"));
+        hanging.Duration = 3600 * Second;
+        await Put(20);
+        await UntilDelivered(paused);
+        await Cluster.Insist("PauseTrigger", paused.Request());
+        await Put(20);
+        Assert.InRange(await UntilDelivered(other), 0, 2);
+        await UntilState(hanging, "failing");
+        Assert.Equal(Range(1, 20), Values(paused));
+        await Cluster.Insist("ResumeTrigger", paused.Request());
+        await UntilDelivered(paused);
+    });
+
+    [Fact]
+    public void Delivery_resumes_within_45_seconds_of_a_kill() => Run(async () =>
+    {
+        var handler = await Create("index");
+        foreach (var node in _tables.Simulator.Members.ToList())
+        {
+            await Put(20);
+            await UntilDelivered(handler);
+            var killedAt = Cluster.Now;
+            _tables.Simulator.Kill(node);
+            await Put(20);
+            await UntilDelivered(handler);
+            Assert.InRange(Cluster.Now - killedAt, 0, 45 * Second);
+            _tables.Simulator.Start(node);
+            await Cluster.Delay(20 * Second);
+        }
+    });
+
+    [Fact]
+    public void Undelivered_records_outlast_the_stream_retention_and_the_table() => Run(async () =>
+    {
+        var handler = await Create("index", static _ => new(503));
+        await Put(20);
+        await Cluster.Insist("DeleteTable", Source.Table());
+        await Maintain();
+        handler.Rejects = static _ => null;
+        await UntilDelivered(handler);
+        await UntilState(handler, null);
+    });
+
+    [Fact]
+    public void A_nearly_full_disk_ends_the_retention_and_stops_the_trigger_at_the_gap() => Run(async () =>
+    {
+        var handler = await Create("index", static _ => new(503));
+        await Put(1);
+        _tables.Service.FreeDiskBytes = static () => 1 << 20;
+        await Maintain();
+        await UntilState(handler, "stopped");
+        handler.Rejects = static _ => null;
+        await Put(19);
+        Assert.Contains("--accept-gap", $"{await Cluster.Call("ResumeTrigger", handler.Request())}");
+        await Cluster.Delay(5 * Second);
+        Assert.Empty(handler.Records);
+        await Cluster.Insist("ResumeTrigger", handler.Request(("AcceptGap", true)));
+        await Cluster.Delay(5 * Second);
+        Assert.Equal(Range(2, 20), Values(handler));
+    });
+
+    [Fact]
+    public void A_restored_table_has_no_trigger() => Run(async () =>
+    {
+        await Create("index");
+        var backup = await Cluster.Insist("CreateBackup", new { Source.TableName, BackupName = "backup" });
+        var restore = new { BackupArn = backup.Body.Text("BackupDetails", "BackupArn"), TargetTableName = "copy" };
+        await _tables.Until(async () => (await Cluster.Call("RestoreTableFromBackup", restore)).IsOk);
+        await _tables.UntilCreated("copy");
+        Assert.Single((await _tables.Service.Catalog.ListAll()).SelectMany(static table => table.Triggers));
+    });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_checker_catches_a_cursor_that_advances_before_the_response(bool isPlanted) => Run(async () =>
+    {
+        var arn = (await Cluster.Insist("DescribeTable", Source.Table())).Body.Text("Table", "LatestStreamArn")!;
+        var stream = new StreamJournal(arn, new Lifetime(0, 0));
+        var trigger = new TriggerOperator(Cluster, _journal, Source.TableName, stream);
+        trigger.Handler.Flakiness = 0.5;
+        await trigger.TryCreate();
+        for (var round = 0; round < 5; round++) await Task.WhenAll(Put(10), Cluster.Delay(Second));
+        await Cluster.Insist("UpdateTable", Source.SetStream(false));
+        await new StreamConsumer(Cluster, _journal, Source, stream).Run();
+        await UntilState(trigger.Handler, null);
+        AssertFindings(isPlanted ? [TriggerOperator.Checker] : []);
+    }, isPlanted ? new AdvanceBeforeResponse() : null);
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_checker_catches_a_restored_cluster_that_ignores_the_generation(bool isPlanted) => Run(async () =>
+    {
+        var triggers = new CarelessTriggerOperator(Cluster, _journal);
+        var administrator = new CarelessAdministrator(Cluster, _journal, () => { }) { OnRestore = triggers.OnRestore };
+        var handler = await triggers.Create(new PromisedTable(Source));
+        handler.Rejects = static _ => new(503);
+        await Put(1);
+        await UntilState(handler, "failing");
+        administrator.BeginRound();
+        administrator.RestoreCluster();
+        handler.Rejects = static _ => null;
+        await administrator.Recover();
+        await Cluster.Delay(45 * Second);
+        await triggers.Finish();
+        Assert.NotEmpty(handler.Records);
+        AssertFindings(isPlanted ? [CarelessTriggerOperator.Checker] : []);
+    }, isPlanted ? new IgnoreGeneration() : null);
+
+    private static IEnumerable<long> Range(long first, long last) => Enumerable.Sequence(first, last, 1);
+
+    private static List<long> Values(SimulatedHandler of) => [.. of.Records.Select(SimulatedHandler.ValueOf).Order()];
+
+    private static double Number(JsonElement? status, string name) => status!.Value.GetProperty(name).GetDouble();
+
+    private static HandlerResponse? RejectPoison(List<JsonElement> batch) =>
+        batch.Select(SimulatedHandler.ValueOf).Contains(Poison) ? new(500) : null;
+
+    private void AssertFindings(string[] checkers) =>
+        Assert.Equal(checkers, _journal.Verdict.Findings.Select(static finding => finding.Checker));
+
+    private void Run(Func<Task> script, TableMutant? mutant = null) => QuietTables.Run(
+        Of(3, partitions: 8) with { Settings = NodeSettings.Standard with { StreamRetention = new(0, 1, 0) } },
+        async tables =>
+        {
+            _tables = tables;
+            await Cluster.Insist("CreateTable", Source.Create(hasIndex: false, hasStream: true));
+            await script();
+            return true;
+        },
+        mutant: mutant);
+
+    private Task<SimulatedHandler> Create(string name, params (string, object)[] settings) =>
+        Create(name, static _ => null, settings);
+
+    private async Task<SimulatedHandler> Create(
+        string name, Func<List<JsonElement>, HandlerResponse?> rejects, params (string, object)[] settings)
+    {
+        var handler = new SimulatedHandler(Cluster, Source.TableName, name) { Rejects = rejects };
+        await Cluster.Insist("CreateTrigger", handler.Request(settings));
+        return handler;
+    }
+
+    private async Task Put(int items)
+    {
+        foreach (var value in Range(_written + 1, _written + items))
+            await Cluster.Insist("PutItem", (Source with { Number = value }).Put("h00", value));
+        _written += items;
+    }
+
+    // The first two runs store checkpoints, which are older than the stream's retention at the third.
+    private async Task Maintain()
+    {
+        foreach (var seconds in (int[])[1, 1, 70])
+        {
+            await Cluster.Delay(seconds * Second);
+            var table = Assert.Single(await _tables.Service.Catalog.ListAll());
+            await new HistoryMaintenance(_tables.Service).Run(table, default);
+        }
+    }
+
+    private Task<double> UntilDelivered(SimulatedHandler handler) =>
+        _tables.Until(() => Task.FromResult(Values(handler).Distinct().SequenceEqual(Range(1, _written))));
+
+    private Task<double> UntilState(SimulatedHandler handler, string? state) =>
+        _tables.Until(async () => (await handler.Status())?.Text("state") == state);
+
+    private sealed class AdvanceBeforeResponse : TableMutant
+    {
+        public override Task<Outcome> Execute(TableProcess process, ClientRequest request) => process.Execute(request);
+
+        public override Task<HandlerResponse> Await(Task<HandlerResponse> call) =>
+            Task.FromResult(new HandlerResponse(200));
+    }
+
+    private sealed class IgnoreGeneration : TableMutant
+    {
+        public override async Task<Outcome> Execute(TableProcess process, ClientRequest request) =>
+            await process.Execute(request) switch
+            {
+                LogExtent extent => extent with { Generation = 0 },
+                LogSlice slice => slice with { Generation = 0 },
+                var other => other,
+            };
+    }
+}
