@@ -212,6 +212,16 @@ groups:
         annotations:
           summary: "Consensus groups on {{ $labels.instance }} are not recovering, and may have lost their majority."
           runbook: docs/operations/alerts.md#alert-consistent-groups-stuck
+      - alert: DynamoUnderReplicated
+        # Healing begins after 30 minutes by default, and the count falls while it makes progress.
+        expr: >-
+          min_over_time(dynamo_consistent_groups_under_replicated[1h]) > 0 and dynamo_consistent_groups_under_replicated >= dynamo_consistent_groups_under_replicated offset 1h
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Consistent partitions on {{ $labels.instance }} lack a replica, and are not healing."
+          runbook: docs/operations/alerts.md#alert-under-replicated
       - alert: DynamoInvariantViolated
         expr: sum without (check, severity) (dynamo_health_findings{check="invariant"}) > 0
         for: 1m

@@ -317,7 +317,7 @@ public sealed partial class DynamoSystem
     {
         _pending.TryAdd(receiver, request);
         if (request is WatchRequest watch) _wiring.Watches.Submit(watch, receiver);
-        else if (request is BucketAdminRequest or FinalizeRequest)
+        else if (request is BucketAdminRequest or FinalizeRequest or PauseHealingRequest)
             _wiring.Actors.Ring.Tell(new Submission(request, receiver));
         else _wiring.Actors.Coordinator.Tell(_wiring.Submission(request, receiver), ActorRefs.NoSender);
         if (ActorSystem.WhenTerminated.IsCompleted) FailPending();

@@ -154,7 +154,9 @@ internal sealed class EmbeddedNode : IDisposable
         }
 
         // Only the coordinator ends a trace.
-        var activity = request is BucketAdminRequest or FinalizeRequest ? null : Telemetry.Arrived(request);
+        var activity = request is BucketAdminRequest or FinalizeRequest or PauseHealingRequest
+            ? null
+            : Telemetry.Arrived(request);
         var arrival = new Arrival(_clock.Now, activity is not null) { HasPassedDoor = true };
         if (Post(now =>
             {

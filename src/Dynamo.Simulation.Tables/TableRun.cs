@@ -23,6 +23,7 @@ internal sealed class TableRun
 
     public static SimulationReport Run(SimulationEnvironment environment, Mutant? mutant, TextWriter? output)
     {
+        environment = HealingFaults.Configure(environment);
         foreach (var line in environment.Describe()) output?.WriteLine(line);
 
         // Half of the runs treat their tables as large.
@@ -44,7 +45,8 @@ internal sealed class TableRun
 
             // The history of an unfinished run lacks the writes that are in flight.
             if (livenessViolation is null) TableChecker.Check(_journal, _cluster.ClockError);
-            if (_journal.Verdict.IsClean) livenessViolation ??= new HealthDrill(Simulator, _journal.Verdict).Run();
+            if (_journal.Verdict.IsClean)
+                livenessViolation ??= _faults.Healing.WhilePaused(new HealthDrill(Simulator, _journal.Verdict).Run);
             if (_journal.Verdict.IsClean) livenessViolation ??= new CarelessPhase(_cluster, _journal).Run();
         }
         catch (Exception error)

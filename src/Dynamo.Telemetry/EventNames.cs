@@ -17,6 +17,10 @@ public static class EventNames
     /// <summary>The node's clock has stepped forward to follow the system clock.</summary>
     public const string ClockStepped = "clock_stepped";
     public const string NodeMoved = "node_moved";
+    public const string HealingPause = "healing_pause";
+    public const string MemberIn = "member_in";
+    public const string MemberOut = "member_out";
+    public const string MoveStalled = "move_stalled";
     public const string InvariantViolated = "invariant_violated";
     public const string StoreFailed = "store_failed";
     public const string StoreRolledBack = "store_rolled_back";

@@ -40,6 +40,24 @@ internal sealed class EventWatch(string node, Action<NodeEvent> log, TimeProvide
                 log(new NodeEvent(EventLevel.Warning, EventNames.NodeUnreachable, "dynamo.ring", $"{lost.Node} is unreachable.",
                     ("node", node), ("peer", lost.Node)));
                 break;
+            case Observation.MemberMarked { IsOut: true } member:
+                log(new NodeEvent(EventLevel.Warning, EventNames.MemberOut, "dynamo.ring",
+                    $"{member.Node} is out: its votes move to fallback nodes.", ("node", node), ("peer", member.Node)));
+                break;
+            case Observation.MemberMarked member:
+                log(new NodeEvent(EventLevel.Info, EventNames.MemberIn, "dynamo.ring",
+                    $"{member.Node} is in again: its votes move back.", ("node", node), ("peer", member.Node)));
+                break;
+            case Observation.HealingPaused pause:
+                log(new NodeEvent(EventLevel.Info, EventNames.HealingPause, "dynamo.ring",
+                    pause.Remaining > TimeSpan.Zero ? "Healing is paused." : "Healing is no longer paused.",
+                    ("node", node), ("seconds", Math.Round(pause.Remaining.TotalSeconds))));
+                break;
+            case Observation.MovesRestarted moves:
+                log(new NodeEvent(EventLevel.Warning, EventNames.MoveStalled, "dynamo.ring",
+                    "The copies of consistent partitions have made no progress, and are being restarted.",
+                    ("node", node), ("partitions", moves.Groups)));
+                break;
             case Observation.ClockCompared { IsNews: true } clock:
                 log(new NodeEvent(
                     clock.IsOff ? EventLevel.Warning : EventLevel.Info, clock.IsOff ? EventNames.ClockOff : EventNames.ClockRight, "dynamo.ring",

@@ -50,6 +50,9 @@ public sealed partial record NodeReading
     /// <summary>The number of partitions of consistent types whose voters are changing, or need to.</summary>
     internal int GroupsUnsettled { get; init; }
 
+    /// <summary>The number of the node's groups that have too few complete, reachable voters.</summary>
+    internal int GroupsUnderReplicated { get; init; }
+
     /// <summary>The time since the start of the last complete scrub, or null before the first view.</summary>
     internal TimeSpan? ScrubAge { get; init; }
 

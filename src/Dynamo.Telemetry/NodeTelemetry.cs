@@ -246,6 +246,7 @@ public sealed class NodeTelemetry : IDisposable
                     ? _options.Time.GetUtcNow() - DateTimeOffset.UnixEpoch.AddMicroseconds(scrubbedAt.Microseconds)
                     : null,
                 GroupsUnsettled = _counters.GroupsUnsettled,
+                GroupsUnderReplicated = _counters.GroupsUnderReplicated,
                 InvariantViolations = _counters.InvariantViolations,
                 Transactions = _counters.Transactions,
                 Unpublished = _counters.Unpublished,

@@ -61,7 +61,8 @@ public sealed class UpTests : IDisposable
         Assert.Equal(
             "/bin/Dynamo.Node.dll -D dynamo.node.name=node2 -D dynamo.http.port=8099 -D dynamo.riak.port=8088 "
             + "-D dynamo.dynamodb.port=8001 -D dynamo.storage.folder=/d/node2 "
-            + "-D dynamo.storage.engine=memory -D dynamo.upgrade.finalize=auto -D dynamo.cluster.partitions=64 "
+            + "-D dynamo.storage.engine=memory -D dynamo.upgrade.finalize=auto -D dynamo.healing.after=30s "
+            + "-D dynamo.cluster.partitions=64 "
             + "-D dynamo.cluster.members=[\"node1@127.0.0.1:18098\",\"node2@127.0.0.1:18099\"]",
             string.Join(' ', launch.Arguments).Replace('\\', '/'));
     }

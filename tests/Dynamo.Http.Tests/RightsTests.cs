@@ -34,6 +34,7 @@ public sealed class RightsTests
         ("/admin/edit/b/k", "", "", "POST", ""), ("/admin/buckets", "", "GET HEAD", "", ""),
         ("/admin/tables", "", "GET HEAD", "", ""), ("/admin/dynamodb", "", "POST", "", ""),
         ("/admin/top", "", "", "", "GET"), ("/admin/upgrade", "", "GET HEAD", "", "POST"),
+        ("/admin/cluster/healing/pause", "", "", "", "POST"), ("/admin/cluster/healing/resume", "", "", "", "POST"),
         ("/admin/overview", "", "GET HEAD", "", ""), ("/admin/safety", "", "GET HEAD", "", ""),
         ("/admin/has-data", "", "GET HEAD", "", ""), ("/admin/safe-to-stop", "", "GET HEAD", "", ""),
         ("/mapred", "", "GET HEAD POST PUT DELETE", "", ""), ("/search/x", "", "GET HEAD POST PUT DELETE", "", ""),

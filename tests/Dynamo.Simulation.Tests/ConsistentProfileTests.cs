@@ -23,6 +23,7 @@ public class ConsistentProfileTests
         Assert.Contains(moreRuns, static run => run.LossAccepted);
         Assert.Contains(moreRuns, static run => run.DisksReplaced >= 2);
         Assert.Contains(moreRuns, static run => run.Rollbacks > 0);
+        Assert.Contains(moreRuns, static run => run.HasHealed);
     }
 
     private static bool LostRace(RegisterOperation loser, IEnumerable<RegisterOperation> history) =>

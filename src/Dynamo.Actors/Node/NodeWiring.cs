@@ -24,6 +24,9 @@ internal sealed class NodeWiring : IMailboxes
         Summaries = new SummaryCollector(Self, Telemetry.Summarize, Telemetry.SendToPeer);
         State = new NodeState(new ClusterKeys(Founding, [options.ClusterKey, .. options.OtherClusterKeys]), backup);
         Telemetry.Health.Register("upgrade", () => Upgrades.Findings(State.View?.FormatLevel ?? 0));
+        Telemetry.Health.Share(
+            "dynamo.healing.after",
+            Settings.HealAfter > TimeSpan.Zero ? Quantity.FormatDuration(Settings.HealAfter) : "off");
         Telemetry.Health.Share("dynamo.upgrade.finalize", Settings.FinalizesUpgrades ? "auto" : "manual");
         _initialRing = Founding.ToRing();
         Replicas = new ReplicaDirectory(_initialRing.PartitionCount);

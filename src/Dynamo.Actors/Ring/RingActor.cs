@@ -68,6 +68,9 @@ internal sealed class RingActor : MachineActor
             case Submission { Request: FinalizeRequest finalize } submission:
                 _receivers.Add(_ring.FinalizeUpgrade(finalize, now, Effects), submission.Receiver);
                 return true;
+            case Submission { Request: PauseHealingRequest pause } submission:
+                _receivers.Add(_ring.PauseHealing(pause, now, Effects), submission.Receiver);
+                return true;
             case RunOnRing run:
                 run.Action(_ring, Effects);
                 return true;

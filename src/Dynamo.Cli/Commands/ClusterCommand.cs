@@ -52,6 +52,7 @@ internal static class ClusterCommand
         ClusterStaging.Clear(session),
         ClusterResize.Grow(session),
         ClusterResize.Shrink(session),
+        ClusterHealing.Create(session),
     };
 }
 

@@ -104,7 +104,11 @@ internal sealed class BackupSource : ICopySource
             .Select(static page => (IReadOnlyList<byte[]>)[.. page.Select(static key => key.UserName.ToArray())])
             .ToAsyncEnumerable();
 
-    public DynamoError? CheckCompleteness(string type, string? bucket) => CheckOwners(type, bucket) ?? CheckVoters(type);
+    // The voters in a snapshot may be fallbacks, so the ring's owners need not be part of it.
+    public DynamoError? CheckCompleteness(string type, string? bucket) =>
+        _backups.Snapshot is not null && PropertiesOf(type, null).Consistent && CheckVoters(type) is null
+            ? null
+            : CheckOwners(type, bucket) ?? CheckVoters(type);
 
     // The cluster may have gone through any number of epochs after its backups.
     public Task<long> VersionLimit(string type, CancellationToken cancel) => Task.FromResult(VersionLimits.Estimate(

@@ -154,6 +154,7 @@ internal sealed record NodeLaunch(string Program, UpOptions Options, int Index)
         .. Setting("dynamo.storage.folder", Options.Folder(Index)),
         .. Setting("dynamo.storage.engine", Options.Engine),
         .. Setting("dynamo.upgrade.finalize", "auto"),
+        .. Setting("dynamo.healing.after", "30s"),
         .. Setting("dynamo.cluster.partitions", $"{Options.Partitions}"),
         .. Setting("dynamo.cluster.members", $"[{string.Join(',', InitialMembers.Select(Member))}]"),
         .. Founding is null ? [] : Setting("dynamo.cluster.name", Founding.ClusterName),

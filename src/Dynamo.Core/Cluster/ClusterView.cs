@@ -61,6 +61,7 @@ public sealed class ClusterView
         Ways = from.Ways;
         RemoteCluster = from.RemoteCluster;
         VoterId = from.VoterId;
+        Out = from.Out;
         _reachable = [.. from._reachable];
         foreach (var node in unreachable)
             if (Ring.IndexOf(node) is >= 0 and var index && index != SelfIndex) _reachable[index] = false;
@@ -125,6 +126,9 @@ public sealed class ClusterView
     /// <summary>The id under which this node votes on consistent keys, or 0 if it must not vote.</summary>
     /// <remarks>It is 0 until the id is durable (<see cref="VoterIdentity"/>), or if storage does not sync.</remarks>
     internal ulong VoterId { get => _primary?.VoterId ?? field; init; }
+
+    /// <inheritdoc cref="OutSet"/>
+    internal OutSet Out { get => _primary?.Out ?? field; init; } = OutSet.Empty;
 
     /// <summary>Returns the consistent type of a bucket, or null for an ordinary bucket.</summary>
     internal ConsistentType? ConsistentTypeOf(string bucket) => TypedBucket.IsTyped(bucket) && !ConsistentTypes.IsEmpty

@@ -6,6 +6,7 @@ namespace Dynamo.Core;
 /// <remarks>
 /// They are the first n_val nodes of the preference list. Every call of the DynamoDB API depends on the group of the
 /// table catalog, so that group has two more if the ring allows it, and then survives the failure of any two nodes.
+/// The methods that take a view replace the members of its <see cref="OutSet"/> with their fallbacks.
 /// </remarks>
 internal static class GroupOwners
 {
@@ -38,9 +39,72 @@ internal static class GroupOwners
     /// <param name="view">The node's view, not <see cref="ClusterView.Other"/>, which has no protocol level.</param>
     /// <param name="key">The key.</param>
     /// <param name="ring">The ring, or null for the one that the node reads from.</param>
-    public static ImmutableArray<NodeId> Of(ClusterView view, Key key, Ring? ring = null) => Of(
-        ring ?? view.Ring, TableType.Contains(key.Bucket) ? TableType.Name : "", view.PropertiesOf(key.Bucket).NVal,
-        view.Ring.PartitionOf(key), view.FormatLevel);
+    public static ImmutableArray<NodeId> Of(ClusterView view, Key key, Ring? ring = null)
+    {
+        var (type, nVal) = (TableType.Contains(key.Bucket) ? TableType.Name : "", view.PropertiesOf(key.Bucket).NVal);
+        return view.Out.IsEmpty || view.ConsistentTypeOf(key.Bucket) is null
+            ? Of(ring ?? view.Ring, type, nVal, view.Ring.PartitionOf(key), view.FormatLevel)
+            : Of(view, type, nVal, view.Ring.PartitionOf(key), ring);
+    }
+
+    /// <summary>Returns a group's owners. Those that may not vote yet come last.</summary>
+    public static ImmutableArray<NodeId> Of(
+        ClusterView view, string type, int nVal, PartitionId partition, Ring? ring = null)
+    {
+        var owners = Of(ring ??= view.Ring, type, nVal, partition, view.FormatLevel);
+        return view.Out.IsEmpty ? owners : WithFallbacks(view, ring, partition, owners);
+    }
+
+    /// <summary>Returns the nodes that may still vote in a key's group, because healing has yet to move it.</summary>
+    public static IEnumerable<NodeId> Former(ClusterView view, Key key) =>
+        view.Out.IsEmpty || view.ConsistentTypeOf(key.Bucket) is not { } type ? []
+        : Former(view, type, view.Ring.PartitionOf(key));
+
+    /// <inheritdoc cref="Former(ClusterView, Key)"/>
+    public static IEnumerable<NodeId> Former(ClusterView view, ConsistentType type, PartitionId partition)
+    {
+        if (view.Out.IsEmpty) return [];
+        var owners = Of(view.Ring, type, partition, view.FormatLevel);
+        return owners.Union(view.Out.Substitute(view.Ring, partition, owners, static _ => true));
+    }
+
+    /// <summary>Returns the nodes to which a group should move, each fallback in the position of its owner.</summary>
+    /// <remarks>Extra voters prove the level, so a node that has yet to learn it does not shrink the group.</remarks>
+    public static ImmutableArray<NodeId> Target(
+        ClusterView view, ConsistentType type, PartitionId partition, GroupConfiguration current)
+    {
+        var ring = GroupConfiguration.TargetRingOf(view).Ring;
+        var owners = Of(ring, type, partition, current.Voters.Length > type.NVal ? Level : view.FormatLevel);
+        return view.Out.IsEmpty ? owners : Heal(view, ring, partition, owners, current);
+    }
+
+    private static ImmutableArray<NodeId> WithFallbacks(
+        ClusterView view, Ring ring, PartitionId partition, ImmutableArray<NodeId> owners) =>
+    [
+        .. view.Out.Substitute(ring, partition, owners, member => !member.IsReturning || !view.IsReachable(member.Node))
+            .OrderBy(node => view.Out.IsReturning(node) ? 2 : owners.Contains(node) ? 0 : 1),
+    ];
+
+    private static ImmutableArray<NodeId> Heal(
+        ClusterView view, Ring ring, PartitionId partition, ImmutableArray<NodeId> owners, GroupConfiguration current)
+    {
+        var set = view.Out;
+        var target = set.Substitute(ring, partition, owners, member => StaysOut(member) || LosesVote(member));
+        if (!set.Obeys(HealingRule.KeepSize)) return target.RemoveAll(set.IsOut);
+
+        // A target that cannot be reached would also hold up the group's repairs.
+        return target.All(IsReady) ? target : set.Substitute(ring, partition, owners, StaysOut);
+
+        bool StaysOut(OutMember member) =>
+            current.IndexOf(member.Node) < 0 && !(member.IsReturning && view.IsReachable(member.Node));
+
+        // Stale gossip would otherwise move groups back and forth.
+        bool LosesVote(OutMember member) =>
+            !member.IsReturning && !(view.IsReachable(member.Node) && set.Obeys(HealingRule.KeepReachableVoters));
+
+        bool IsReady(NodeId node) => owners.Contains(node) || current.IndexOf(node) >= 0
+            || (view.IsReachable(node) && !(set.FullDisks.Contains(node) && set.Obeys(HealingRule.RecheckDisks)));
+    }
 
     // Losing a zone must not cost the group its majority, so without two suitable nodes it keeps its size.
     private static ImmutableArray<NodeId> Extend(Ring ring, PartitionId partition, ImmutableArray<NodeId> owners)

@@ -159,6 +159,12 @@ public sealed record NodeSettings
     /// <summary>Whether the node finalizes an upgrade as soon as every member supports the new level.</summary>
     internal bool FinalizesUpgrades { get; init; }
 
+    /// <summary>The silence after which a member's votes move to fallbacks, or zero for never.</summary>
+    internal TimeSpan HealAfter { get; init; } = TimeSpan.FromMinutes(30);
+
+    /// <summary>The rule that a planted bug breaks. No configuration file can set it.</summary>
+    internal HealingRule IgnoredHealingRule { get; init; }
+
     /// <summary>The setting because of which the node's store does not sync to disk, or null if it does.</summary>
     /// <remarks>Such a node cannot vote on consistent keys. It is null in embedded and simulated clusters.</remarks>
     internal string? UnsyncedSetting { get; init; }

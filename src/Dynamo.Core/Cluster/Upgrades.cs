@@ -12,11 +12,14 @@ internal static class Upgrades
     private static readonly (int Level, string Name)[] Features =
     [
         (11, "Sequence numbers that are unique across the shards of new streams"),
+        (11, "Healing: fallback voters for a node that stays down"),
         (11, "A scrub schedule that survives restarts"),
         (11, "Keeping unaffected history after accept-loss, and naming a stalled merge"),
         (11, "Off-site backups with redundant metadata, checkpoints, partial restores and fewer requests"),
         (11, "A refill after a raised n_val that survives restarts"),
         (11, "S3 prefixes that start with a slash"),
+        (11, "Merging the table definitions of a returned data directory"),
+        (11, "Stream triggers"),
         (11, "Less polling by global tables"),
         (11, "A fallback to one replica that does not repeat the .NET client's put"),
     ];

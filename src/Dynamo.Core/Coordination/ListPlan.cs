@@ -157,13 +157,13 @@ internal sealed class ListPlan
     private ImmutableArray<NodeId>? VotersOf(PartitionId partition, ListVoters voters, out Outcome? rejection)
     {
         rejection = null;
-        var owners = GroupOwners.Of(_view.Ring, _consistentType!, partition, _view.FormatLevel);
+        var owners = GroupOwners.Of(_view, _consistentType!.Name, _consistentType.NVal, partition);
         if (voters.Choose(partition, owners, IsAvailable, QueriesAllVoters) is { } chosen) return chosen;
 
         var (majority, reachable) = ((owners.Length / 2) + 1, owners.Count(_view.IsReachable));
         rejection = reachable < majority
             ? new Unavailable(QuorumKind.R, majority, reachable)
-            : new NotReady($"Too few voters of {_consistentType!.Name} have all the keys of {partition}, so the "
+            : new NotReady($"Too few voters of {_consistentType.Name} have all the keys of {partition}, so the "
                 + "listing would be incomplete. Retry once they have copied them; "
                 + "`dynamo status` shows whether they can.");
         return null;

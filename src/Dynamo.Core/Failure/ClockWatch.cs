@@ -60,6 +60,9 @@ public sealed class ClockWatch
     /// <summary>The source of the sum of the steps of this node's clock, if any. It is called on any thread.</summary>
     internal Func<TimeSpan>? Stepped { get; set; }
 
+    /// <summary>The test for a member of the <see cref="OutSet"/>, which counts only if its clock is known.</summary>
+    internal Func<NodeId, bool> IsOut { get; init; } = static _ => false;
+
     /// <summary>Returns the round-trip time to a member, or zero if it is nearby.</summary>
     public TimeSpan WayTo(NodeId node) => Ways.GetValueOrDefault(node);
 
@@ -156,7 +159,7 @@ public sealed class ClockWatch
 
     private void UpdateVerdict()
     {
-        var clusterSize = _members.Count + 1;
+        var clusterSize = _members.Count(member => member.Value.Ahead is not null || !IsOut(member.Key)) + 1;
         List<KeyValuePair<NodeId, Member>> skewed =
             [.. _members.Where(static m => m.Value.IsSkewed).OrderBy(static m => m.Value.Ahead)];
         var inSync = _members.Values.Count(static member => member is { Ahead: not null, IsSkewed: false });

@@ -40,7 +40,7 @@ internal sealed class IsolationCheck(int nVal)
     private int PercentServed(ClusterView view, Ring ring)
     {
         var served = Enumerable.Range(0, ring.PartitionCount)
-            .Select(index => GroupOwners.Of(ring, TableType.Name, nVal, new PartitionId(index), view.FormatLevel))
+            .Select(index => GroupOwners.Of(view, TableType.Name, nVal, new PartitionId(index), ring))
             .Count(owners => 2 * owners.Count(IsReachable) > owners.Length);
         return 100 * served / ring.PartitionCount;
 

@@ -54,6 +54,9 @@ public sealed class NodeCounters
     /// <inheritdoc cref="Observation.GroupsUnsettled"/>
     internal int GroupsUnsettled { get; private set; }
 
+    /// <inheritdoc cref="Observation.GroupsUnderReplicated"/>
+    internal int GroupsUnderReplicated { get; private set; }
+
     /// <summary>The number of consensus invariants that have been violated since the node started.</summary>
     internal int InvariantViolations { get; private set; }
 
@@ -103,6 +106,9 @@ public sealed class NodeCounters
                 break;
             case Observation.Scrubbed scrub:
                 ScrubbedAt = scrub.VerifiedSince;
+                break;
+            case Observation.GroupsUnderReplicated groups:
+                GroupsUnderReplicated = groups.Count;
                 break;
             case Observation.GroupsUnsettled groups:
                 GroupsUnsettled = groups.Count;

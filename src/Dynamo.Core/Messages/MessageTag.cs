@@ -110,6 +110,8 @@ internal enum MessageTag : byte
     NodeStopping = 210,
     NodeStoppingReply = 211,
     DiskNotice = 212,
+    HealingGossip = 213,
+    HealingReport = 214,
     RangeCheck = 220,
     RangeCheckReply = 221,
     CopyGet = 230,

@@ -232,6 +232,12 @@ public static partial class WireCodec
             case NodeStoppingReply m:
                 to.Bool(m.HasCalls);
                 break;
+            case HealingGossip m:
+                HealingCodec.Write(to, m);
+                break;
+            case HealingReport m:
+                HealingCodec.Write(to, m);
+                break;
             case DiskNotice m:
                 to.Bool(m.IsLow);
                 break;
@@ -365,6 +371,8 @@ public static partial class WireCodec
             MessageTag.FenceIs => new FenceIs(Fence(ref from)),
             MessageTag.NodeStopping => new NodeStopping(from.Bool()),
             MessageTag.NodeStoppingReply => new NodeStoppingReply(from.Bool()),
+            MessageTag.HealingGossip => HealingCodec.ReadGossip(ref from),
+            MessageTag.HealingReport => HealingCodec.ReadReport(ref from),
             MessageTag.DiskNotice => new DiskNotice(from.Bool()),
             MessageTag.CopyGet => ReadCopyGet(ref from),
             MessageTag.CopyGetReply => ReadCopyPage(ref from),

@@ -21,6 +21,7 @@ internal sealed class ClusterViewManager : INodeMachine
     private readonly ClockWatch _clocks;
     private readonly Gossip _gossip;
     private readonly NValWatch _nVals;
+    private readonly Healer _healer;
 
     // Property requests waiting for the next broadcast, and those waiting for a write, keyed by Gossip's request id.
     private readonly List<(RequestId Request, string Bucket, BucketProperties? Properties)> _pendingChanges = [];
@@ -44,7 +45,11 @@ internal sealed class ClusterViewManager : INodeMachine
     {
         (_self, _settings) = (self, settings);
         _detector = new FailureDetector(self, founding.Members.Select(static m => m.Node), settings) { WayTo = node => _clocks!.WayTo(node) };
-        _clocks = new ClockWatch(self, settings) { Rings = () => Membership!.State };
+        _clocks = new ClockWatch(self, settings)
+        {
+            Rings = () => Membership!.State,
+            IsOut = node => _healer!.Out.IsOut(node) && !_detector.IsReachable(node),
+        };
         _gossip = new Gossip(self, founding, Gossip.Recall(store), settings, entropy()) { Rings = () => Membership!.State };
         Membership = new Membership(self, founding, store.Cell(Core.Membership.Cell), store, settings, entropy())
         {
@@ -52,6 +57,7 @@ internal sealed class ClusterViewManager : INodeMachine
             StoreSizes = store.Sizes,
             OnRediscovered = _gossip.Refresh,
         };
+        _healer = new Healer(self, store, settings, hasVoterId: Membership.VoterId != 0);
         _nVals = new NValWatch(Membership, _gossip, settings);
         _gossip.BeforeWrite = _nVals.OnProperties;
         _requests = new PropertyRequests(_gossip, founding.ClusterId, settings)
@@ -137,6 +143,9 @@ internal sealed class ClusterViewManager : INodeMachine
             case MessageRoom.Membership when message is DurabilityReply reply:
                 foreach (var creation in _creations) creation.OnReply(from, reply);
                 break;
+            case MessageRoom.Membership when message is HealingGossip or HealingReport or VotesTallied:
+                _healer.OnMessage(from, message, now, effects);
+                break;
             case MessageRoom.Membership when message is StoreFilled && _gossip.IsRefreshing:
                 // The report is about the initial ring.
                 break;
@@ -179,6 +188,7 @@ internal sealed class ClusterViewManager : INodeMachine
         Membership.OnTime(now, effects);
         _requests.OnTime(now, effects);
         _nVals.OnTime(now, effects);
+        _healer.OnTime(now, effects);
         if (HasPendingChanges && now >= _gossip.NextBroadcastAt) ApplyPropertyChanges(now, effects);
         AdvanceCreations(now, effects);
         AdvanceFinalizations(now, effects);
@@ -187,6 +197,7 @@ internal sealed class ClusterViewManager : INodeMachine
 
     public void OnWritten(WriteId id, WriteResult result, Instant now, Effects effects)
     {
+        _healer.OnWritten(id, result);
         if (Membership.OwnsWrite(id)) Membership.OnWritten(id, result, effects);
         foreach (var (request, error) in _gossip.OnWritten(id, result))
             if (_awaitingWrite.Remove(request, out var waiting))
@@ -223,6 +234,14 @@ internal sealed class ClusterViewManager : INodeMachine
         var request = new RequestId(PropertyRequestBit | ++_nextRequest);
         _finalizations.Add(new(request, finalize.Level, Membership, _settings, now));
         AdvanceFinalizations(now, effects);
+        return request;
+    }
+
+    /// <summary>Starts a request to pause or resume healing.</summary>
+    public RequestId PauseHealing(PauseHealingRequest pause, Instant now, Effects effects)
+    {
+        var request = new RequestId(PropertyRequestBit | ++_nextRequest);
+        _healer.Pause(request, pause, now, effects);
         return request;
     }
 
@@ -346,12 +365,14 @@ internal sealed class ClusterViewManager : INodeMachine
         if (_wasRefreshing != _gossip.IsRefreshing) _revision = -1;
         _wasRefreshing = _gossip.IsRefreshing;
         if (_revision == _detector.Revision && View is { } view && ReferenceEquals(view.Buckets, buckets)
+            && ReferenceEquals(view.Out, _healer.Out)
             && view.Clock == _clocks.Verdict && view.Ways == _clocks.Ways && view.VoterId == Membership.VoterId) return;
         _revision = _detector.Revision;
         var rings = Rings;
         View = new ClusterView(_self, rings.Ring, _detector.IsReachable, buckets, rings)
         {
             VoterId = Membership.VoterId,
+            Out = _healer.Out,
             HearsNobody = _detector.HearsNobody,
             IsCutOff = _detector.IsCutOff,
             Clock = _clocks.Verdict,
@@ -362,6 +383,7 @@ internal sealed class ClusterViewManager : INodeMachine
             Rejoining = [.. rings.Newcomers.Where(node => _detector.IsReachable(node)
                 && Membership.History.Fold().JoinsAndDeparturesOf(node).Any(static entry => !entry.IsJoin))],
         };
+        _healer.OnView(View, effects);
         effects.Publish(View);
     }
 }

@@ -147,6 +147,8 @@ public sealed partial class DynamoNode
             Invoke(WatchMailbox(), (service, at, e) => id = ((WatchService)service).Request(watch, at, e), now, effects);
         else if (request is BucketAdminRequest admin)
             Invoke(_ring, (_, at, e) => id = _viewManager.Administer(admin, at, e), now, effects);
+        else if (request is PauseHealingRequest pause)
+            Invoke(_ring, (_, at, e) => id = _viewManager.PauseHealing(pause, at, e), now, effects);
         else if (request is FinalizeRequest finalize)
             Invoke(_ring, (_, at, e) => id = _viewManager.FinalizeUpgrade(finalize, at, e), now, effects);
         else

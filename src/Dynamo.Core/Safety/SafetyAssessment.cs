@@ -68,7 +68,7 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
     public void AddGroup(
         ConsistentType type, PartitionId partition, GroupCensus group, bool isLost, ImmutableArray<NodeId> behind)
     {
-        var owners = GroupOwners.Of(_ring, type, partition, view.FormatLevel);
+        var owners = GroupOwners.Target(view, type, partition, group.Latest);
         _shared.AddGroup(group, owners, voter => group.IsHeldBy(voter) && !behind.Contains(voter)
             && !Unknown.Contains(voter) && !_damaged.Contains(voter) && !_notServing.Contains(voter));
         if (group.HasUnmergedRows) Count(Kind.UnmergedRows, type);
@@ -103,7 +103,8 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
     public SafetyReport Finish(ClusterView current)
     {
         // A node that has just started or is isolated knows nothing of the writes that it has missed.
-        var isIsolated = 2 * Unknown.Count >= members.Length;
+        var replaced = Unknown.Count(view.Out.IsOut);
+        var isIsolated = 2 * (Unknown.Count - replaced) >= members.Length - replaced;
         if (isIsolated) _unconfirmed.UnionWith(members);
         var problems = NodeProblems().Concat(_groupCounts.Select(GroupProblem))
             .Select(problem => isIsolated ? problem : problem with { Blocks = BlockedBy(problem) })

@@ -104,7 +104,8 @@ internal sealed class WatchPoll
     private bool MustReset(WatchedRing ring) =>
         !IsOn(ring) || _hasFoundDataLoss
         || (ring.ReachableShortfall == 0 && Array.Exists(_members, static member => member.HasGap)
-            && ring.Shortfall(i => !IsUnbroken(_members[i]) || !ring.Followers[i].IsReachable) > 0);
+            && (ring.HasFallbacks
+                || ring.Shortfall(i => !IsUnbroken(_members[i]) || !ring.Followers[i].IsReachable) > 0));
 
     private static bool IsUnbroken(MemberProgress member) => member is { HasGap: false, Position.IsKnown: true };
 

@@ -6,6 +6,7 @@ namespace Dynamo.Core;
 /// <remarks>They are the members of the ring that this node reads from.</remarks>
 internal sealed class WatchedRing
 {
+    private readonly ClusterView _view;
     private readonly Ring _ring;
     private readonly int _n;
     private readonly bool _isChanging;
@@ -16,7 +17,9 @@ internal sealed class WatchedRing
     /// <summary>Creates the ring for a view, and takes over the followers of an earlier one, if any.</summary>
     public WatchedRing(string bucket, ClusterView view, NodeSettings settings, WatchedRing? earlier)
     {
+        _view = view;
         _ring = view.Ring;
+        HasFallbacks = !view.Out.IsEmpty && view.ConsistentTypeOf(bucket) is not null;
         _n = Math.Min(view.PropertiesOf(bucket).NVal, _ring.Nodes.Length);
         _isChanging = view.Rings?.Next is not null;
         Stage = view.Rings is { } rings ? (2 * rings.Settled.Number) + (rings.ReadsNext ? 1 : 0) : 0;
@@ -41,6 +44,9 @@ internal sealed class WatchedRing
 
     public bool ReachesMostMembers { get; }
 
+    /// <summary>Whether healing may have moved the bucket's votes, so that any member's log may be needed.</summary>
+    public bool HasFallbacks { get; }
+
     private int Majority => (_n / 2) + 1;
 
     public int IndexOf(NodeId member) => _ring.IndexOf(member);
@@ -64,12 +70,20 @@ internal sealed class WatchedRing
         for (var partition = 0; partition < _ring.PartitionCount; partition++)
         {
             var included = 0;
-            foreach (var owner in owners[.._ring.PreferenceList(new PartitionId(partition), owners)])
+            foreach (var owner in owners[..FindOwners(new PartitionId(partition), owners)])
                 if (!excluded[owner]) included++;
             shortfall = Math.Max(shortfall, Majority - included);
         }
 
         _cached = (excluded, shortfall);
         return shortfall;
+    }
+
+    private int FindOwners(PartitionId partition, Span<int> into)
+    {
+        if (!HasFallbacks) return _ring.PreferenceList(partition, into);
+        var owners = GroupOwners.Of(_view, type: "", _n, partition);
+        for (var i = 0; i < owners.Length; i++) into[i] = _ring.IndexOf(owners[i]);
+        return owners.Length;
     }
 }

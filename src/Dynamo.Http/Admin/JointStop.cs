@@ -43,8 +43,12 @@ internal static class JointStop
                 if (nVals.Covers(NValSet.Of(nVal))) yield return view.Ring.PreferenceList(partition, nVal);
             foreach (var type in view.ConsistentTypes.Values)
             {
-                var voters = GroupOwners.Of(view.Ring, type, partition, view.FormatLevel);
-                if (!allowDowntime || voters.Length >= MinRedundantVoters) yield return voters;
+                var voters = GroupOwners.Of(view, type.Name, type.NVal, partition);
+                if (allowDowntime && voters.Length < MinRedundantVoters) continue;
+                yield return voters;
+
+                // A group stays with a member that is out if its fallback is not ready.
+                if (!view.Out.IsEmpty) yield return GroupOwners.Of(view.Ring, type, partition, view.FormatLevel);
             }
         }
     }

@@ -101,6 +101,8 @@ internal sealed class Routes(MinuteWindow window)
     private readonly Route _ready = new(Open, 0, 0, HealthEndpoints.Ready);
     private readonly Route _change = new(Administer, 0, 0, MembershipEndpoints.Stage);
     private readonly Route _clear = new(Administer, 0, 0, MembershipEndpoints.Clear);
+    private readonly Route _pauseHealing = new(Administer, 0, 0, HealingEndpoints.Pause);
+    private readonly Route _resumeHealing = new(Administer, 0, 0, HealingEndpoints.Resume);
     private readonly Route _plan = new(ReadOrAdminister, 0, 0, MembershipEndpoints.Plan);
     private readonly Route _commit = new(Administer, 0, 0, MembershipEndpoints.Commit);
     private readonly Route _link = new(Read, 0, 0, LinkEndpoints.Get);
@@ -154,6 +156,8 @@ internal sealed class Routes(MinuteWindow window)
         new("/admin/cluster", _cluster),
         .. Below("/admin/cluster", _change, "join", "leave", "remove", "replace", "weight"),
         new("/admin/cluster/clear", _clear),
+        new("/admin/cluster/healing/pause", _pauseHealing),
+        new("/admin/cluster/healing/resume", _resumeHealing),
         new("/admin/cluster/plan", _plan),
         new("/admin/cluster/commit", _commit),
         new("/admin/link", _link),

@@ -31,7 +31,8 @@ internal sealed class Outage(TableCluster cluster, ConsistentCluster faults, Run
 
         _simulator.ExtraDelay = static _ => 0;
         faults.HealAll();
-        return fault.IsResize ? faults.AwaitRing(lastPauseEnd: 0) ?? faults.AwaitGroups() : null;
+        var hasMoved = fault.IsResize || faults.Healing.IsEnabled;
+        return hasMoved ? faults.AwaitRing(lastPauseEnd: 0) ?? faults.AwaitGroups() : null;
     }
 
     private OutageFault Begin()

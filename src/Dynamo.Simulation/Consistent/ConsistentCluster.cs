@@ -13,11 +13,14 @@ internal sealed class ConsistentCluster
         _simulator = simulator;
         _simulator.Invariants = new ConsensusInvariants(simulator);
         Groups = new ConsensusMonitor(simulator);
+        Healing = new HealingFaults(simulator);
         Rollback = new StoreRollback(simulator, Groups.TryDamage);
         _faults = new FaultInjector(simulator, node => !Rollback.IsUndetected && Groups.TryDamage(node));
     }
 
     public ConsensusMonitor Groups { get; }
+
+    public HealingFaults Healing { get; }
 
     public StoreRollback Rollback { get; }
 
@@ -42,6 +45,7 @@ internal sealed class ConsistentCluster
         _faults.Start();
         if (_simulator.Invariants is { } invariants) new SafetyAuditor(_simulator, invariants.Violate).Start();
         Rollback.Start();
+        Healing.Start();
         SlowCopies.Start(_simulator);
         return null;
     }
@@ -67,6 +71,8 @@ internal sealed class ConsistentCluster
     /// <summary>Waits until the voters of every group are its owners. Returns the liveness violation, or null.</summary>
     public string? AwaitGroups()
     {
+        if (!_simulator.Poll(() => _simulator.Members.All(static node => node.Machine?.View?.Out.IsEmpty != false)))
+            return $"Members are still out after everything healed: {Groups.Describe()}.";
         if (_simulator.Poll(() => Groups.AreSettled)) return null;
         if (Groups.HasCorruptRows && AwaitRepairs() && _simulator.Poll(() => Groups.AreSettled)) return null;
         return $"The groups have not moved to their owners after everything healed: {Groups.Describe()}.";

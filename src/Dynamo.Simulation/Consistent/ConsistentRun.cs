@@ -29,6 +29,7 @@ internal sealed class ConsistentRun
     public static SimulationReport Run(SimulationEnvironment environment, Mutant? mutant, TextWriter? output)
     {
         var clock = Stopwatch.StartNew();
+        environment = HealingFaults.Configure(environment);
         if (output is not null)
             foreach (var line in environment.Describe()) output.WriteLine(line);
         var run = new ConsistentRun(new Simulator(environment, mutant, new Trace(output)));
@@ -47,6 +48,7 @@ internal sealed class ConsistentRun
             {
                 DisksReplaced = run._maintenance.DisksReplaced,
                 Rollbacks = run._cluster.Rollback.Count,
+                HasHealed = run._cluster.Healing.HasHealed,
             },
             VirtualTime = TimeSpan.FromMicroseconds(run._simulator.Now),
             WallTime = clock.Elapsed,
@@ -66,7 +68,8 @@ internal sealed class ConsistentRun
         if (!Check().IsClean) return null;
         return _cluster.AwaitRing(_workload.LastPauseEnd) ?? UseEveryKey()
             ?? (_maintenance.IsDue ? _maintenance.Run(_workload.Run) ?? UseEveryKey() : null)
-            ?? (Environment.LosesMajority ? _loss.Run() ?? UseEveryKey() : null) ?? RemoveEveryKey();
+            ?? (Environment.LosesMajority ? _cluster.Healing.WhilePaused(_loss.Run) ?? UseEveryKey() : null)
+            ?? RemoveEveryKey();
     }
 
     private string? UseEveryKey() =>
@@ -116,4 +119,7 @@ internal sealed record ConsistentCoverage(
 
     /// <summary>The number of times that a store was rolled back to a snapshot.</summary>
     public int Rollbacks { get; init; }
+
+    /// <inheritdoc cref="HealingFaults.HasHealed"/>
+    public bool HasHealed { get; init; }
 }

@@ -20,9 +20,10 @@ internal sealed class ConsistentCluster
 
     public ConsistentCluster(
         int nodes = 3, int nVal = 3, ulong seed = 1, int partitions = 8, int level = FormatLevel.Newest,
-        Func<NodeSettings, NodeSettings>? configure = null)
+        Func<NodeSettings, NodeSettings>? configure = null, int zones = 0)
     {
-        Cluster = new VirtualCluster(nodes, seed, partitions, (configure?.Invoke(Settings) ?? Settings) with { FormatLevel = level });
+        var settings = (configure?.Invoke(Settings) ?? Settings) with { FormatLevel = level };
+        Cluster = new VirtualCluster(nodes, seed, partitions, settings, zones: zones);
         var properties = new BucketProperties { Consistent = true, NVal = nVal };
         Assert.IsType<Stored>(Cluster.SetProperties(Cluster.Nodes[0], TypedBucket.OfType(Type), properties));
         Settle();

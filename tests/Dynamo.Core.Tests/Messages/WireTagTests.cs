@@ -16,7 +16,7 @@ public class WireTagTests
         typeof(RemoteStatusChanged), typeof(AcceptLoss), typeof(RowDamaged), typeof(VoterRestarted),
         typeof(FindCandidates), typeof(FindEmptyPartitions), typeof(EmptyPartitions),
         typeof(HeldMessage), typeof(RollbackDetected), typeof(ConsistentRowsImported), typeof(RecoverRow),
-        typeof(PrefetchCompleted), typeof(FindNearest), typeof(VectorStep),
+        typeof(PrefetchCompleted), typeof(FindNearest), typeof(VectorStep), typeof(VotesTallied),
     ];
 
     [Fact]
@@ -27,7 +27,7 @@ public class WireTagTests
             CasesOf<ClientRequest>().Except([
                 typeof(MergeRequest), typeof(UpdateRequest), typeof(AcceptLossRequest), typeof(SafetyRequest),
                 typeof(VersionLimitRequest), typeof(BulkWriteRequest), typeof(BulkSwapRequest),
-                typeof(NearestRequest), typeof(FinalizeRequest)]),
+                typeof(NearestRequest), typeof(FinalizeRequest), typeof(PauseHealingRequest)]),
             WireCases.Requests);
         AssertCases<OutcomeTag>(
             CasesOf<Outcome>().Except([typeof(SafetyReport), typeof(Nearest), typeof(Finalized)]), WireCases.Outcomes);
@@ -75,7 +75,8 @@ public class WireTagTests
             + " JournalGet=189 JournalReply=190 JournalNotice=191 AcceptsGet=192 AcceptsReply=193"
             + " VersionAgeGet=195 VersionAgeReply=196"
             + " PropertySync=200 PropertySyncReply=201"
-            + " NodeStopping=210 NodeStoppingReply=211 DiskNotice=212 RangeCheck=220 RangeCheckReply=221"
+            + " NodeStopping=210 NodeStoppingReply=211 DiskNotice=212 HealingGossip=213 HealingReport=214"
+            + " RangeCheck=220 RangeCheckReply=221"
             + " CopyGet=230 CopyGetReply=231"
             + " BulkVote=235 PublishChanges=240 ClearChanges=241 ClearChangesReply=242"
             + " AcceptClears=243 AcceptClearsReply=244 ShardRead=245 EncryptionGet=251 EncryptionGetReply=252",
@@ -161,6 +162,7 @@ public class WireTagTests
             new PrefetchCompleted(key, static () => { }),
             new FindNearest(default, new VectorQuery("b", default, default, [], [1], 1), default),
             new VectorStep(key, static () => { }),
+            new VotesTallied(default, []),
         ];
         Assert.Equal(LocalOnly, local.Select(static m => m.GetType()));
         foreach (var message in local)

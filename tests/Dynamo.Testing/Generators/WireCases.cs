@@ -60,6 +60,10 @@ internal static class WireCases
         r => new NodeStopping(r.Chance(0.5)),
         r => new NodeStoppingReply(r.Chance(0.5)),
         r => new DiskNotice(r.Chance(0.5)),
+        Registers,
+        r => new HealingReport(
+            Registers(r), r.Chance(0.5), (long)r.Next(), r.Below(1 << 30), Any.Many(r, 3, static e => new MemberEvidence(
+                Any.Node(e), e.Chance(0.5), TimeSpan.FromSeconds(e.Below(9_999)), new(e.Below(300), e.Chance(0.5))))),
         r => new ClockAsk(new Instant(r.Below(1 << 30))),
         r => new ClockIs(new Instant(r.Below(1 << 30)), new Instant(r.Below(1 << 30))),
         r => new ListPage(Any.Id(r), Any.Many(r, 5, Any.Partition), MaybeBucket(r), MaybeKey(r)),
@@ -236,4 +240,11 @@ internal static class WireCases
 
         return properties;
     }
+
+    private static HealingGossip Registers(Prng random) => new(
+        Any.Id(random),
+        new OutSet(
+            new RegisterStamp(random.Below(1 << 30), random.Next()),
+            Any.Many(random, 3, static r => new OutMember(Any.Node(r), r.Chance(0.5))), Any.Many(random, 2, Any.Node)),
+        new HealingPause(new RegisterStamp(random.Below(1 << 30), random.Next()), new Instant(random.Below(1 << 30))));
 }

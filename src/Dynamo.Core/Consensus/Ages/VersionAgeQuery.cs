@@ -23,7 +23,8 @@ internal sealed class VersionAgeQuery
         var view = node.View!;
         var owners = GroupOwners.Of(view, key);
         var otherOwners = view.Other is { } other ? GroupOwners.Of(view, key, other.Ring) : [];
-        if (view.SpokenLevel >= Level) _awaited.AddRange(owners.Union(otherOwners).Where(view.IsReachable));
+        var candidates = owners.Union(otherOwners).Union(GroupOwners.Former(view, key));
+        if (view.SpokenLevel >= Level) _awaited.AddRange(candidates.Where(view.IsReachable));
 
         var get = new VersionAgeGet(id, key, (long)found.Siblings[0].Dot.Counter);
         foreach (var owner in _awaited) effects.Send(owner, get);

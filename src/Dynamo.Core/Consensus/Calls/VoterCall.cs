@@ -112,6 +112,7 @@ internal sealed class VoterCall(
             _mayReachMajority |= view.Rings!.MayTransfer && 2 * others.Count(view.IsReachable) > others.Length;
         }
 
+        if (!view.Out.IsEmpty) AddFormerOwners(view, reachable);
         if (_passes == 0 && reachable.Remove(Proposer)) reachable.Insert(0, Proposer);
         if (isOwner && _passes == 0 && reachable[0] != Node.Self && LocalAttempt() is { } local)
             _candidates.Add((Node.Self, local));
@@ -221,6 +222,14 @@ internal sealed class VoterCall(
     // are a majority, no round succeeds without one of them anyway. The time limit allows for broken links.
     private bool WaitsFor(int stayingVoters) => operation.IsWrite && stayingVoters >= Majority
         && request.Now < request.Origin.At + ((deadline - request.Origin.At) / 3);
+
+    private void AddFormerOwners(ClusterView view, List<NodeId> reachable)
+    {
+        if (WaitsFor(reachable.Count(owner => !view.Out.IsReturning(owner)))) return;
+        List<NodeId> former = [.. GroupOwners.Former(view, key).Where(view.IsReachable).Except(reachable)];
+        reachable.AddRange(former);
+        _mayReachMajority |= _reachableOwners + former.Count >= Majority;
+    }
 
     // Groups follow a ring change a few at a time, so the voters may be nodes that have already left the ring.
     private void Follow(ImmutableArray<NodeId> voters)

@@ -131,11 +131,12 @@ internal sealed class ConsensusGroup
 
     public GroupPeers Peers { get; }
 
-    /// <summary>The partition's owners in the ring that the group should follow.</summary>
-    /// <remarks>Extra voters prove the level, so a node that has yet to learn it does not shrink the group.</remarks>
-    public ImmutableArray<NodeId> Owners => GroupOwners.Of(
-        GroupConfiguration.TargetRingOf(_node.View).Ring, Type, Id.Partition,
-        Configuration.Voters.Length > Type.NVal ? GroupOwners.Level : _node.View.FormatLevel);
+    /// <summary>The nodes that should vote: the owners in the target ring, or their fallbacks.</summary>
+    public ImmutableArray<NodeId> Owners => GroupOwners.Target(_node.View, Type, Id.Partition, Configuration);
+
+    /// <summary>Whether the node is a voter that lacks the rows, or that reaches fewer than n_val voters.</summary>
+    public bool IsUnderReplicated => Role > GroupRole.Retired && Configuration.Epoch > 0 && (!State.Report.OffersRows
+        || Configuration.Nodes.Count(_node.IsReachable) < Math.Min(Type.NVal, Configuration.Voters.Length));
 
     /// <summary>Whether every node follows redirects, and understands a <see cref="RowCoverage"/>.</summary>
     public bool MovesGradually => _node.View.SpokenLevel >= MoveSteps.Level;
@@ -218,6 +219,18 @@ internal sealed class ConsensusGroup
         _node.Stalled.TrackIfNew(this, key, row.Record);
         _node.Unpublished.TrackIfNew(this, key, row.Record);
     }
+
+    /// <summary>Returns whether the node is active as the fallback of an owner.</summary>
+    public bool SubstitutesFor(NodeId owner) => IsServing && owner != _node.Self && Owners.ElementAtOrDefault(
+        GroupOwners.Of(GroupConfiguration.TargetRingOf(_node.View).Ring, Type, Id.Partition, _node.View.FormatLevel)
+            .IndexOf(owner)) == _node.Self;
+
+    /// <summary>Returns whether the node knows that the group has yet to move to an owner.</summary>
+    public bool Awaits(NodeId owner) => Owners.Contains(owner)
+        && (owner == _node.Self ? !IsServing : Role > GroupRole.Retired && Configuration.IndexOf(owner) < 0);
+
+    /// <inheritdoc cref="GroupSync.Restart"/>
+    public void RestartCopy() => (_transfer as GroupSync)?.Restart();
 
     public void OnDamage()
     {

@@ -31,5 +31,15 @@ internal static class GroupFindings
             groups.Where(isAffected).GroupBy(static group => group.Id.Type);
     }
 
+    public static HealthFinding Stalled(NodeId self, List<ConsensusGroup> copying)
+    {
+        var sources = copying.SelectMany(static group => group.Configuration.Sources).Except([self]).Order();
+        return new HealthFinding(
+            HealthSeverity.Warning, "move_stalled", self.Name,
+            $"{self} has {copying.Count} consistent partitions left to copy, but has made no progress for "
+            + $"{GroupGauge.StallTime.TotalMinutes} minutes or more. It keeps restarting the copies.",
+            $"Check the disks, load and connections of {self} and of its sources: {string.Join(", ", sources)}.");
+    }
+
     private static string AcceptLoss(string type) => $"'dynamo bucket-type accept-loss {type} --confirm'";
 }

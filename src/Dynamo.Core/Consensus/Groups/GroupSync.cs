@@ -55,6 +55,13 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group, GroupG
         _readers.ForEach(static reader => reader.RetrySoon());
     }
 
+    /// <summary>Abandons the requests and turns of a stalled copy, and continues from the last pages.</summary>
+    public void Restart()
+    {
+        foreach (var reader in _readers.Except(_spare)) reader.Restart();
+        StartSpareReader();
+    }
+
     public override void Stop()
     {
         base.Stop();
@@ -103,7 +110,7 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group, GroupG
 
         private ImmutableArray<Key> _missing = [];
         private Key? _cursor;
-        private bool _hasLastPage, _isStopped, _isCounted;
+        private bool _hasLastPage, _isStopped, _isCounted, _awaitsStore;
         private bool _wasAlwaysActive = true;
 
         // Whether most rows of the previous page were needed, so that the next is requested with its records.
@@ -113,6 +120,14 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group, GroupG
         public override bool IsTransfer => true;
 
         private int RecordsToRequest => !_missing.IsEmpty ? _missing.Length : _isFarBehind ? GroupRows.PageSize : 0;
+
+        // A reader that waits for its store continues on its own, and must not have two requests in flight.
+        public void Restart()
+        {
+            if (_isStopped || _awaitsStore) return;
+            base.Stop();
+            WakeAt(Node.Now);
+        }
 
         public void RetrySoon()
         {
@@ -190,7 +205,8 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group, GroupG
 
             // Later pages have other keys, so they do not depend on this write. A copy that bypasses the budget has
             // no other backpressure from the store.
-            if (hasRecords && !Group.IsVoting) Node.WhenDurable(Advance);
+            _awaitsStore = hasRecords && !Group.IsVoting;
+            if (_awaitsStore) Node.WhenDurable(Advance);
             else Advance();
         }
 
@@ -223,6 +239,7 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group, GroupG
 
         private void Advance()
         {
+            _awaitsStore = false;
             if (_isStopped) return;
             if (!_missing.IsEmpty || !_hasLastPage)
             {

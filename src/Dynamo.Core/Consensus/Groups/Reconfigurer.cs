@@ -56,6 +56,11 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
     private bool AwaitsOwner => group.MovesGradually && MayDefer && Current.Voters.Any(voter =>
         voters.IdOf(voter.Node) == voter.Id && group.Peers.IsCopying(voter.Node) && group.Owners.Contains(voter.Node));
 
+    // A returning owner clears its rows, which are the third copy until its fallback is active.
+    private bool AwaitsFallback => group.Owners.Any(owner => Node.View.Out.IsReturning(owner) && group.Awaits(owner))
+        && MayDefer && Current.Voters.Any(voter => voters.IdOf(voter.Node) == voter.Id && !IsActive(voter.Node))
+        && Node.View.Out.Obeys(HealingRule.AwaitFallback);
+
     // A repair cannot wait. Without redirects, nor can a group whose owners are no majority of its voters.
     private bool MayDefer => Current.Epoch >= Math.Max(1, _minEpoch) && !_areRoundsRunningOut
         && group.State.Next.Value is null
@@ -99,7 +104,7 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
     {
         if (_phase is Phase.Preparing or Phase.Accepting) BackOff();
         else if (!MayPropose) Enter(Phase.Idle, null);
-        else if (AwaitsOwner || (HasCopyingVoter && _deferrals++ < MaxDeferrals))
+        else if (AwaitsOwner || AwaitsFallback || (HasCopyingVoter && _deferrals++ < MaxDeferrals))
             Enter(Phase.Waiting, Node.Settings.ReplicaTimeout);
         else if (MayDefer && !group.Move.TryStart()) Enter(Phase.Deferred, null);
         else if (Node.Reconfigurations.TryEnter(this)) SendPrepare();

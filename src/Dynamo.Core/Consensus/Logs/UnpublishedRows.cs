@@ -52,7 +52,7 @@ internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
         if (Node.View.FormatLevel < LogId.SpillLevel || !chosen.Changes.IsHalfFull()) return;
         var isStalled = chosen.Changes.Any(static change => change.IsStub)
             || (_rows.TryGetValue(key, out var entry) && Node.Now - entry.Since >= Node.Settings.ReplicaTimeout * 2)
-            || Node.View.Everybody.Count(member => !Node.IsReachable(member)) > 1;
+            || Node.View.Everybody.Count(member => !Node.IsReachable(member) && !Node.View.Out.IsOut(member)) > 1;
         var log = chosen.Changes.First(static change => !change.IsStub).Log;
         if (isStalled) Node.Send(Node.Self, ChangeCapture.Announce(key, chosen, log)! with { Overflow = chosen });
     }

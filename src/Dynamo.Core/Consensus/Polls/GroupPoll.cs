@@ -80,10 +80,14 @@ internal abstract class GroupPoll<TReply>(
     private bool IsResponsive(NodeId peer) => Node.IsReachable(peer) && !Node.IsSuspect(peer);
 
     private ImmutableArray<NodeId> OwnersIn(ClusterView? view, int offset) =>
-        view is null ? [] : GroupOwners.Of(view.Ring, type, partitions.At(offset), Node.View.FormatLevel);
+        view is null ? [] : GroupOwners.Of(Node.View, type.Name, type.NVal, partitions.At(offset), view.Ring);
 
-    private IEnumerable<NodeId> OwnersOf(int offset) =>
-        OwnersIn(Node.View, offset).AddRange(OwnersIn(Node.View.Other, offset));
+    private IEnumerable<NodeId> OwnersOf(int offset)
+    {
+        var owners = OwnersIn(Node.View, offset).AddRange(OwnersIn(Node.View.Other, offset));
+        if (Node.View.Out.IsEmpty) return owners;
+        return owners.Concat(GroupOwners.Former(Node.View, type, partitions.At(offset)).Except(owners));
+    }
 
     private void SetTimer() => WakeAt(Instant.Min(Node.Now + _hedgeDelay, deadline));
 

@@ -93,6 +93,7 @@ internal sealed class InFlightCommit(CoordinatingNode node, RequestOrigin origin
         foreach (var key in request.Actions.Select(static action => action.Key).Append(_recordKey))
         {
             owners.UnionWith(GroupOwners.Of(view, key));
+            owners.UnionWith(GroupOwners.Former(view, key));
             if (view.Other is { } other) owners.UnionWith(GroupOwners.Of(view, key, other.Ring));
         }
 

@@ -1,0 +1,177 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.Core;
+
+/// <summary>The state machine that gossips the <see cref="OutSet"/>, and on one node maintains it.</summary>
+/// <remarks>
+/// The reachable member with the lowest name surveys the others while a member is down or returning. Two such nodes
+/// only repeat each other's work. It runs on the failure detector's timer, and is silent until it is first needed.
+/// </remarks>
+internal sealed class Healer(NodeId self, INodeStore store, NodeSettings settings, bool hasVoterId)
+{
+    public const string Component = "healing";
+
+    private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(5);
+
+    private readonly HealingRegisters _registers = new(store, settings, hasVoterId);
+    private readonly PeerContacts _contacts = new(settings);
+    private readonly List<PendingPause> _pauses = [];
+    private (RequestId Id, SortedDictionary<NodeId, HealingReport> Reports)? _survey;
+    private ImmutableArray<HealthFinding> _findings = [];
+    private ClusterView _view = null!;
+    private VotesTallied? _tallied;
+    private Instant _nextRoundAt, _promptedUntil;
+    private uint _rounds;
+
+    public OutSet Out => _registers.Out;
+
+    private bool IsEnabled => _view is { FormatLevel: >= OutSet.Level, Rings.TakesPart: true };
+
+    private TimeSpan Interval =>
+        TimeSpan.FromTicks(Math.Min(HealingSurvey.ReturnTime(settings).Ticks / 2, MaxInterval.Ticks));
+
+    private IEnumerable<NodeId> ReachablePeers => _view.Peers.Where(_view.IsReachable);
+
+    public void OnView(ClusterView view, Effects effects)
+    {
+        var before = _view;
+        _view = view;
+        _contacts.OnView(view);
+        if (!IsEnabled || !_registers.WereEverSet) return;
+        foreach (var peer in ReachablePeers.Where(peer => before?.IsReachable(peer) != true))
+            effects.Send(peer, _registers.ToMessage());
+    }
+
+    public void OnTime(Instant now, Effects effects)
+    {
+        _contacts.OnTime(now);
+        if (_pauses.Count > 0) AdvancePauses(now, effects);
+        if (_pauses.Count > 0) Broadcast(_pauses[0].Id, effects);
+        if (now < _nextRoundAt || !IsEnabled) return;
+        _nextRoundAt = now + Interval;
+        _registers.RetryWrite(effects);
+        EndSurvey(now, effects);
+        StartRound(now, effects);
+    }
+
+    public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
+    {
+        switch (message)
+        {
+            case VotesTallied tallied:
+                _tallied = tallied;
+                break;
+            case HealingGossip gossip when IsEnabled && _view.Peers.Contains(from):
+                _registers.Merge(gossip.Out, gossip.Pause, now, effects);
+                if (gossip.Id != RequestId.None) effects.Send(from, CreateReport(gossip.Id));
+                break;
+            case HealingReport report when IsEnabled && _view.Peers.Contains(from):
+                OnReport(from, report, now, effects);
+                break;
+        }
+    }
+
+    public void OnWritten(WriteId id, WriteResult result) => _registers.OnWritten(id, result);
+
+    public void Pause(RequestId id, PauseHealingRequest request, Instant now, Effects effects)
+    {
+        var error = _view.Rings!.NotServingError ?? (IsEnabled ? null : new DynamoError(
+            ErrorCode.UpgradeRequired, $"Nothing heals before protocol level {OutSet.Level}. {Upgrades.Advice}"));
+        if (error is not null)
+        {
+            effects.Reply(id, new NotReady(error.Message) { Code = error.Code });
+            return;
+        }
+
+        var until = request.Duration > TimeSpan.Zero ? now + request.Duration : default;
+        _registers.Merge(Out, new HealingPause(_registers.Pause.Stamp.Next(self, now), until), now, effects);
+        _pauses.Add(new PendingPause(id, _registers.Pause, now + settings.RequestTimeout + settings.PingEvery, []));
+        Broadcast(id, effects);
+    }
+
+    private void OnReport(NodeId from, HealingReport report, Instant now, Effects effects)
+    {
+        var (id, set, pause) = report.Registers;
+        _registers.Merge(set, pause, now, effects);
+        if (report.IsStored) _pauses.Find(pending => pending.Value == pause)?.StoredBy.Add(from);
+        AdvancePauses(now, effects);
+        if (id == RequestId.None) _promptedUntil = now + (Interval * 3);
+        if (_survey is not { } survey || survey.Id != id) return;
+        survey.Reports[from] = report;
+        if (ReachablePeers.All(survey.Reports.ContainsKey)) EndSurvey(now, effects);
+    }
+
+    private void StartRound(Instant now, Effects effects)
+    {
+        var leader = _view.Ring.Members.FirstOrDefault(member => _view.IsReachable(member.Node))?.Node;
+        var missesMember = !_view.ConsistentTypes.IsEmpty && _view.Ring.Members.Any(member =>
+            !_view.IsReachable(member.Node) && _contacts.DurationOf(member.Node) >= HealingSurvey.ReturnTime(settings));
+        if (leader == self && (missesMember || !Out.IsEmpty || now < _promptedUntil))
+        {
+            _survey = (new RequestId((ulong)now.Microseconds), []);
+            Broadcast(_survey.Value.Id, effects);
+            return;
+        }
+
+        Report(leader == self ? [.. HealingFindings.OfPause(_registers.Pause, now)] : [], effects);
+
+        // A leader that has just restarted does not know how long the member has been silent.
+        if (missesMember && Out.IsEmpty && leader is { } other) effects.Send(other, CreateReport(RequestId.None));
+        if (_registers.WereEverSet && ReachablePeers.ToList() is [_, ..] peers)
+            effects.Send(peers[(int)((++_rounds + _view.SelfIndex + 1) % peers.Count)], _registers.ToMessage());
+    }
+
+    private void EndSurvey(Instant now, Effects effects)
+    {
+        if (_survey is not var (id, reports)) return;
+        _survey = null;
+        reports[self] = CreateReport(id);
+        var survey = new HealingSurvey(_view, settings, Out, reports) { IsPaused = now < _registers.Pause.Until };
+        var next = survey.Decide();
+        Report([.. HealingFindings.OfPause(_registers.Pause, now), .. HealingFindings.Of(survey, next)], effects);
+        if (next.Members.SequenceEqual(Out.Members) && next.FullDisks.SequenceEqual(Out.FullDisks)) return;
+        _registers.Merge(next with { Stamp = Out.Stamp.Next(self, now) }, _registers.Pause, now, effects);
+        Broadcast(RequestId.None, effects);
+    }
+
+    private HealingReport CreateReport(RequestId id)
+    {
+        List<NodeId> listed = [.. Out.Members.Select(static member => member.Node)];
+        var members = listed.Union(_view.Everybody.Where(node => !_view.IsReachable(node))).Select(node =>
+            new MemberEvidence(node, _view.IsReachable(node), _contacts.DurationOf(node), TallyOf(node)));
+        var room = (store as IDiskUsage)?.MeasureRoom(HealingSurvey.MaxDiskPercent) ?? long.MaxValue;
+        var bytes = store.Sizes() is { Count: > 0 } sizes ? sizes.Values.Sum(static s => s.Bytes) / sizes.Count : 0;
+        return new HealingReport(_registers.ToMessage(id), _registers.IsStored, room, bytes, [.. members]);
+
+        VoteTally TallyOf(NodeId node) => _tallied?.Stamp == Out.Stamp
+            ? _tallied.Tallies.ElementAtOrDefault(listed.IndexOf(node))
+            : new VoteTally(0, AreBack: settings.UnsyncedSetting is not null);
+    }
+
+    // Every survey that decides anything includes a member of the majority that has stored the pause.
+    private void AdvancePauses(Instant now, Effects effects) => _pauses.RemoveAll(pending =>
+    {
+        if (_registers.IsStored) pending.StoredBy.Add(self);
+        Outcome? outcome =
+            pending.Value != _registers.Pause ? new NotReady("Another pause or resume has replaced this one.")
+            : HealingSurvey.IsMajority(_view, Out, pending.StoredBy) ? new Stored(default, [])
+            : now < pending.Deadline ? null
+            : new NotReady("No majority of the members has stored the change, but it may still take effect.");
+        if (outcome is not null) effects.Reply(pending.Id, outcome);
+        if (outcome is Stored) _nextRoundAt = now;
+        return outcome is not null;
+    });
+
+    private void Broadcast(RequestId id, Effects effects)
+    {
+        foreach (var peer in ReachablePeers) effects.Send(peer, _registers.ToMessage(id));
+    }
+
+    private void Report(ImmutableArray<HealthFinding> findings, Effects effects)
+    {
+        if (!findings.SequenceEqual(_findings)) effects.Observe(new Observation.HealthReported(Component, findings));
+        _findings = findings;
+    }
+
+    private sealed record PendingPause(RequestId Id, HealingPause Value, Instant Deadline, SortedSet<NodeId> StoredBy);
+}

@@ -1,0 +1,79 @@
+namespace Dynamo.Core;
+
+/// <summary>A node's copy of the out set and of the pause, which share a metadata entry.</summary>
+internal sealed class HealingRegisters
+{
+    public const string MetadataName = "healing";
+
+    // Distinguishes these writes from those of the gossip and the membership.
+    private const ulong WriteBit = 1UL << 61;
+
+    private WriteId _lastWrite = new(WriteBit);
+    private Durability _durability;
+
+    /// <summary>Loads the registers. An invalid entry counts as missing, because gossip restores it.</summary>
+    public HealingRegisters(INodeStore store, NodeSettings settings, bool hasVoterId)
+    {
+        Out = OutSet.Empty with { IgnoredRule = settings.IgnoredHealingRule };
+        if (store.Cell(MetadataName) is not { IsEmpty: false } bytes) return;
+        var from = new WireReader(bytes.Span);
+        var stored = HealingCodec.ReadGossip(ref from);
+        if (from.Failed) return;
+        Pause = stored.Pause;
+
+        // A restored store has no voter id, and the members that were out at the time of its backup may be up now.
+        if (hasVoterId) Out = stored.Out with { IgnoredRule = Out.IgnoredRule };
+        else _durability = Durability.Unwritten;
+    }
+
+    private enum Durability { Stored, Unwritten, Writing }
+
+    public OutSet Out { get; private set; }
+
+    public HealingPause Pause { get; private set; }
+
+    public bool IsStored => _durability == Durability.Stored;
+
+    public bool WereEverSet => Out.Stamp != default || Pause.Stamp != default;
+
+    public HealingGossip ToMessage(RequestId id = default) => new(id, Out, Pause);
+
+    public void Merge(OutSet next, HealingPause pause, Instant now, Effects effects)
+    {
+        var (hasSet, hasPause) = (next.Stamp.IsAfter(Out.Stamp), pause.Stamp.IsAfter(Pause.Stamp));
+        if (hasSet)
+        {
+            // A member that has left the set without returning was removed from the cluster.
+            foreach (var (node, isReturning) in next.Members)
+                if (Out.IsOut(node) == isReturning) effects.Observe(new Observation.MemberMarked(node, !isReturning));
+            Out = next with { IgnoredRule = Out.IgnoredRule };
+        }
+
+        if (hasPause)
+        {
+            effects.Observe(new Observation.HealingPaused(pause.Until > now ? pause.Until - now : TimeSpan.Zero));
+            Pause = pause;
+        }
+
+        if (hasSet || hasPause) Write(effects);
+    }
+
+    public void RetryWrite(Effects effects)
+    {
+        if (_durability == Durability.Unwritten) Write(effects);
+    }
+
+    public void OnWritten(WriteId id, WriteResult result)
+    {
+        if (id == _lastWrite) _durability = result.Ok ? Durability.Stored : Durability.Unwritten;
+    }
+
+    private void Write(Effects effects)
+    {
+        var to = new WireWriter();
+        HealingCodec.Write(to, ToMessage());
+        _lastWrite = new WriteId(_lastWrite.Value + 1);
+        _durability = Durability.Writing;
+        effects.Write(_lastWrite, [new StoreChange.PutCell(MetadataName, to.ToArray())]);
+    }
+}

@@ -1,0 +1,16 @@
+namespace Dynamo.Core;
+
+public abstract partial record Observation
+{
+    /// <summary>The node has learned that a member went out, or came back in.</summary>
+    internal sealed record MemberMarked(NodeId Node, bool IsOut) : Observation;
+
+    /// <summary>The node has learned of a pause of healing; the time is zero if healing was resumed.</summary>
+    internal sealed record HealingPaused(TimeSpan Remaining) : Observation;
+
+    /// <summary>The number of the node's groups that have fewer complete, reachable voters than they should.</summary>
+    internal sealed record GroupsUnderReplicated(int Count) : Observation;
+
+    /// <summary>The node has restarted the copies of groups that made no progress.</summary>
+    internal sealed record MovesRestarted(int Groups) : Observation;
+}

@@ -1,0 +1,31 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.Core;
+
+/// <summary>The sender's registers, and unless the id is none, a request for a <see cref="HealingReport"/>.</summary>
+internal sealed record HealingGossip(RequestId Id, OutSet Out, HealingPause Pause) : Message;
+
+/// <summary>A node's evidence for healing. Without an id, it prompts the receiver to survey the members.</summary>
+/// <param name="Registers">The id of the request, and the registers as the node has them after merging.</param>
+/// <param name="IsStored">Whether the registers are durable.</param>
+/// <param name="Room">The bytes that the node may gain as a fallback; negative if its disk is too full.</param>
+/// <param name="PartitionBytes">The mean size of the partitions that it stores.</param>
+/// <param name="Members">The members that it cannot reach, and those of the out set.</param>
+internal sealed record HealingReport(
+    HealingGossip Registers, bool IsStored, long Room, long PartitionBytes, ImmutableArray<MemberEvidence> Members)
+    : Message;
+
+/// <summary>One node's knowledge of a member.</summary>
+/// <param name="Node">The member.</param>
+/// <param name="IsReachable">Whether the member is reachable.</param>
+/// <param name="Duration">The time for which that has not changed.</param>
+/// <param name="Votes">The state of the member's votes.</param>
+internal sealed record MemberEvidence(NodeId Node, bool IsReachable, TimeSpan Duration, VoteTally Votes);
+
+/// <summary>The state of one member's votes in another node's groups.</summary>
+/// <param name="Substituted">The number of groups in which the node is active as the member's fallback.</param>
+/// <param name="AreBack">Whether the node knows that none of its groups has yet to move back to the member.</param>
+internal readonly record struct VoteTally(int Substituted, bool AreBack);
+
+/// <summary>The local voter's tally for each member of an out set, in the same order.</summary>
+internal sealed record VotesTallied(RegisterStamp Stamp, ImmutableArray<VoteTally> Tallies) : Message;

@@ -1,0 +1,9 @@
+namespace Dynamo.Core;
+
+/// <summary>A store that can measure how full its disk is. Thread-safe.</summary>
+internal interface IDiskUsage
+{
+    /// <summary>Returns the bytes that fit before the disk is full to a percentage; negative beyond it.</summary>
+    /// <remarks>It is <see cref="long.MaxValue"/> if the file system does not report its size.</remarks>
+    long MeasureRoom(int percent);
+}

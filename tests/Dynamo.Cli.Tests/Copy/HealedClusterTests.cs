@@ -1,0 +1,55 @@
+using Dynamo.Core;
+using Dynamo.Embedded;
+
+namespace Dynamo.Cli.Tests.Copy;
+
+/// <summary>The commands on a cluster whose dead members have been replaced by fallback voters.</summary>
+[Trait("Speed", "Slow")]
+public sealed class HealedClusterTests : ClusterRestoreFixture
+{
+    private static readonly NodeSettings Settings = NodeSettings.Standard with { HealAfter = TimeSpan.FromSeconds(1) };
+
+    [Fact]
+    public async Task A_snapshot_without_the_members_that_are_out_is_copied_and_restored_completely()
+    {
+        var cluster = await StartWithType(nodes: 5, Settings);
+        await Eventually("the keys are written", () => WriteAll(cluster, "old"));
+        var backups = await Backup(cluster);
+        foreach (var node in (string[])["node4", "node5"])
+        {
+            cluster.Kill(node);
+            await Eventually($"{node} is healed", async () => (await Run(cluster, "status --json")).Text
+                .Split("\"healed\"").Skip(1).Any(finding => finding.Split("cause")[0].Contains(node)));
+        }
+
+        await Eventually("the keys are written", () => WriteAll(cluster, "new"));
+
+        // The exit code reports the members without a backup, whose ordinary buckets have not healed.
+        var fresh = PathOf("fresh");
+        foreach (var to in (string[])[backups, fresh])
+            Assert.Contains("are snapshot", Exits(1, await Run(cluster, "backup --all --to", to)).Text);
+        var target = await Start("new");
+        Exits(0, await Copy(fresh, target, "--type", "t"));
+        Assert.Equal(["new"], (await ReadAll(target, Consistent)).Distinct());
+        await RestoreAll(cluster, backups);
+        Assert.Equal(["new"], (await ReadAll(cluster, Consistent)).Distinct());
+    }
+
+    [Fact]
+    public async Task Status_reports_a_pause_until_healing_is_resumed()
+    {
+        var cluster = await Start("shop", nodes: 3, settings: Settings);
+        foreach (var invalid in (string[])["", "4", "0s", "8d", "1.5h", "99999999999s"])
+            Exits(2, await Run(cluster, "cluster healing pause", invalid));
+
+        await Eventually("the level is known", async () => (await Run(cluster, "cluster healing pause 4h")).ExitCode == 0);
+        await Eventually("the pause is reported", IsPaused);
+        Exits(0, await Run(cluster, "cluster healing resume"));
+        await Eventually("the pause has ended", async () => !await IsPaused());
+
+        async Task<bool> IsPaused() => (await Run(cluster, "status")).Text.Contains("paused for another 4 hours");
+    }
+
+    private static Task<ToolRun> Run(EmbeddedCluster cluster, string command, params string[] arguments) =>
+        ToolRun.Of([.. command.Split(' '), .. arguments, "--url", cluster["node1"].Url]);
+}

@@ -1,0 +1,161 @@
+namespace Dynamo.Core.Tests;
+
+/// <summary>One scenario for each safety rule of healing, which returns whether the harm has occurred.</summary>
+public sealed class HealingRuleTests
+{
+    private static readonly Dictionary<HealingRule, Func<HealingRule, bool>> Scenarios = new()
+    {
+        [HealingRule.KeepSize] = ShrinksGroupWithoutFallback,
+        [HealingRule.KeepReachableVoters] = FollowsStaleGossip,
+        [HealingRule.NeedMajority] = TrustsOneWitness,
+        [HealingRule.HeardByNone] = IgnoresNodeThatHearsMember,
+        [HealingRule.NoMassFailure] = HealsNetworkPartition,
+        [HealingRule.NoZoneFailure] = HealsLostZone,
+        [HealingRule.KeepZones] = LosesZone,
+        [HealingRule.ProjectDisks] = StartsWithNearlyFullDisks,
+        [HealingRule.RecheckDisks] = MovesToFullDisk,
+        [HealingRule.AwaitFallback] = ClearsThirdCopy,
+    };
+
+    public static TheoryData<string> Rules => [.. Enum.GetNames<HealingRule>().Skip(1)];
+
+    [Theory]
+    [MemberData(nameof(Rules))]
+    public void A_scenario_does_harm_only_with_the_planted_bug(string name)
+    {
+        var rule = Enum.Parse<HealingRule>(name);
+        Assert.False(Scenarios[rule](HealingRule.None), "The rule does not hold.");
+        Assert.True(Scenarios[rule](rule), "The planted bug is not caught.");
+    }
+
+    // Each letter is the zone of the next node in ring order. The first node is out.
+    [Theory]
+    [InlineData("aaaa", 3, "312")]
+    [InlineData("abcba", 3, "412")]
+    [InlineData("abcd", 3, "312")]
+    [InlineData("abcb", 3, "012")]
+    [InlineData("aabba", 3, "412")]
+    [InlineData("abcabbc", 5, "61234")]
+    [InlineData("abcddba", 5, "61234")]
+    [InlineData("aaaa", 2, "01")]
+    public void A_fallback_costs_no_zone_and_gives_none_a_majority(string zones, int nVal, string expected)
+    {
+        var members = zones.Select(static (zone, i) => new RingMember(new NodeId($"n{i}"), Zone: $"{zone}")).ToList();
+        var ring = new Ring(members, [.. Enumerable.Range(0, 8).Select(i => members[i % members.Count].Node)]);
+        var set = OutSet.Empty with { Members = [new OutMember(members[0].Node, IsReturning: false)] };
+
+        var owners = set.Substitute(ring, default, ring.PreferenceList(default, nVal), static _ => true);
+
+        Assert.Equal(expected, string.Concat(owners.Select(static node => node.Name[1])));
+    }
+
+    private static bool ShrinksGroupWithoutFallback(HealingRule bug)
+    {
+        var c = new HealingCluster(nodes: 3, bug: bug);
+        c.KillAndWait(c.Nodes[2]);
+        Assert.Contains("no eligible fallback", c.Status);
+        Gossip(c, c.Nodes[2]);
+        return c.Groups.Exists(static group => group.Voters.Length < 3 || group.IsForced);
+    }
+
+    private static bool FollowsStaleGossip(HealingRule bug)
+    {
+        var c = new HealingCluster(bug: bug);
+        Gossip(c, c.Nodes[4]);
+        return c.HasMoved;
+    }
+
+    private static bool TrustsOneWitness(HealingRule bug)
+    {
+        var c = new HealingCluster(bug: bug);
+        c.Cluster.Partition([c.Nodes[0]], [c.Nodes[4]]);
+        c.Run();
+        c.Cluster.Kill(c.Nodes[4]);
+        c.Run(HealingCluster.After - 2);
+        return c.HasMoved;
+    }
+
+    private static bool IgnoresNodeThatHearsMember(HealingRule bug)
+    {
+        var c = new HealingCluster(bug: bug);
+        c.Cluster.Partition([.. c.Nodes.Take(3)], [c.Nodes[4]]);
+        c.Run();
+        return IsUnblocked(c, "n04 can still reach it");
+    }
+
+    // Neither the majority nor the minority may mark the other side out.
+    private static bool HealsNetworkPartition(HealingRule bug)
+    {
+        var c = new HealingCluster(bug: bug);
+        c.Cluster.Partition([.. c.Nodes.Take(3)], [.. c.Nodes.Skip(3)]);
+        c.Run();
+        return IsUnblocked(c, "more than a third");
+    }
+
+    private static bool HealsLostZone(HealingRule bug)
+    {
+        var c = new HealingCluster(nodes: 8, zones: 4, bug: bug);
+        c.KillAndWait(c.Nodes[3], c.Nodes[7]);
+        return IsUnblocked(c, "all of zone z0 is down");
+    }
+
+    private static bool LosesZone(HealingRule bug)
+    {
+        var c = new HealingCluster(nodes: 6, zones: 3, bug: bug);
+        var before = CountZones();
+        c.KillAndWait(c.Nodes[5]);
+        Assert.True(c.HasMoved);
+        return before.Zip(CountZones()).Any(static zones => zones.Second < zones.First);
+
+        List<int> CountZones() => c.Groups.ConvertAll(group =>
+            group.Nodes.DistinctBy(node => c.Cluster.Ring.Members[c.Cluster.Ring.IndexOf(node)].Zone).Count());
+    }
+
+    // There is room for one partition, but the fallbacks need more.
+    private static bool StartsWithNearlyFullDisks(HealingRule bug)
+    {
+        var c = new HealingCluster(nodes: 4, bug: bug);
+        c.ReportRoom(static report => report.PartitionBytes * 3 / 2);
+        c.KillAndWait(c.Nodes[3]);
+        return IsUnblocked(c, "would use more than 80% of the disk");
+    }
+
+    private static bool MovesToFullDisk(HealingRule bug)
+    {
+        var c = new HealingCluster(nodes: 4, bug: bug);
+        c.ReportRoom(static report => report.Registers.Out.IsEmpty ? long.MaxValue : -1);
+        var alter = c.Cluster.Wire;
+        c.Cluster.Wire = (from, to, message) => message is not ConfigurationVote && alter(from, to, message);
+        c.KillAndWait(c.Nodes[3]);
+        Assert.Contains("but n02, n03 would use more than 80% of the disk", c.Status);
+        c.Cluster.Wire = alter;
+        c.Run();
+        return c.Groups.Exists(group => group.Epoch > 1 && group.Nodes.Except(group.Sources).Single() != c.Nodes[0]);
+    }
+
+    private static bool ClearsThirdCopy(HealingRule bug)
+    {
+        var c = new HealingCluster(bug: bug);
+        var owner = c.Store.Owners[2];
+        c.StallCopies();
+        c.KillAndWait(owner);
+        c.Store.RunUntil(() => c.Groups[0].Epoch > 1);
+        c.Cluster.Start(owner);
+        c.Run(90);
+        return c.Nodes.Count(node => c.Store.RowAt(node).HasContent) < 3;
+    }
+
+    private static bool IsUnblocked(HealingCluster c, string reason)
+    {
+        if (!c.HasMarkedOut) Assert.Matches($"healing_blocked: .*{reason}", c.Status);
+        return c.HasMarkedOut || c.HasMoved;
+    }
+
+    private static void Gossip(HealingCluster c, NodeId member)
+    {
+        var set = new OutSet(new RegisterStamp(1, 1), [new OutMember(member, IsReturning: false)], []);
+        foreach (var node in c.Up)
+            c.Cluster.DeliverNow(c.Up.First(other => other != node), node, new HealingGossip(default, set, default));
+        c.Run();
+    }
+}
