@@ -270,15 +270,17 @@ public sealed class OffsiteCommandTests : TableCopyFixture
         await using var rebuilt = await StartCluster(data: "rebuilt");
         await WriteAndUpload(rebuilt, "bob");
         Assert.Contains("lacks keys of default/carts", Exits(1, await OnStorage(delete)).Error);
+        await WriteAndUpload(rebuilt, "ann", "tea");
+        Assert.Contains("lacks keys of default/carts", Exits(1, await OnStorage(delete)).Error);
         Exits(0, await Copy(PathOf("fetched"), rebuilt, "--all-types"));
         await WriteAndUpload(rebuilt, "eve");
         Exits(0, await OnStorage(delete));
 
-        async Task WriteAndUpload(EmbeddedCluster cluster, string key)
+        async Task WriteAndUpload(EmbeddedCluster cluster, string key, string value = "milk")
         {
-            await Write(cluster, "carts", key, "milk");
+            await Write(cluster, "carts", key, value);
             await Protect(cluster);
-            Exits(0, await Run(cluster, "backup", "--all", "--to", PathOf(key), "--offsite", Location));
+            Exits(0, await Run(cluster, "backup", "--all", "--to", PathOf(key + value), "--offsite", Location));
         }
     }
 
@@ -298,7 +300,45 @@ public sealed class OffsiteCommandTests : TableCopyFixture
         string[] prune = ["prune", "--before", OffsiteCommit.Show(DateTimeOffset.UtcNow), "--force"];
         Assert.Contains("carts (deleted after ", Exits(1, await OnStorage(prune)).Error);
         Assert.Equal(before, Objects("*"));
-        Assert.Contains("carts", Exits(0, await OnStorage([.. prune, "--abandon-tables"])).Text);
+        Exits(0, await OnStorage([.. prune, "--abandon-tables"]));
+    }
+
+    [Fact]
+    public async Task Pruning_accepts_a_deleted_table_once_its_last_copy_is_restored()
+    {
+        await using var cluster = await StartCluster();
+        await Sdk(cluster).CreateTableAsync("carts", [new("id", "HASH")], [new("id", "S")], new(1, 1));
+        await Protect(cluster);
+        await Sdk(cluster).DeleteTableAsync("carts");
+        await Protect(cluster);
+
+        string[] prune = ["prune", "--before", OffsiteCommit.Show(DateTimeOffset.UtcNow), "--force"];
+        var time = Regex.Match(Exits(1, await OnStorage(prune)).Error, @"after (\S+Z)").Groups[1].Value;
+        Exits(0, await Restore(cluster, "--time", time));
+        await Protect(cluster);
+        Exits(0, await OnStorage(prune));
+    }
+
+    [Fact]
+    public async Task An_image_with_the_last_copy_of_a_table_stays()
+    {
+        await using (var lost = await StartCluster(data: "lost"))
+        {
+            await CreateFilled(lost);
+            await Protect(lost);
+            Exits(0, await Run(lost, "backup", "--all", "--to", PathOf("old"), "--offsite", Location));
+        }
+
+        var id = (await AgeTimeline()).Id;
+        Directory.Delete(Path.Combine(Location, id, "commits"), recursive: true);
+        foreach (var path in Objects("*")) File.SetLastWriteTimeUtc(path, DateTime.UtcNow.AddDays(-1));
+        await using var rebuilt = await StartCluster(data: "rebuilt");
+        await Protect(rebuilt);
+        Exits(0, await Run(rebuilt, "backup", "--all", "--to", PathOf("new"), "--offsite", Location));
+
+        string[] delete = ["delete", "--timeline", id, "--force"];
+        Assert.Contains("Only its image has the table orders", Exits(1, await OnStorage(delete)).Error);
+        Exits(0, await OnStorage([.. delete, "--abandon-tables"]));
     }
 
     [Fact]

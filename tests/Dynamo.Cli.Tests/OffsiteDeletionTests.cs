@@ -8,7 +8,7 @@ public sealed class OffsiteDeletionTests : TableCopyFixture
     [Theory]
     [InlineData("data/0000000001-id-", false)]
     [InlineData("data/0000000001-id-", true)]
-    [InlineData(OffsiteImage.Chunks, false)]
+    [InlineData(OffsiteImage.Chunks, true)]
     public async Task A_timeline_stays_while_its_replacement_is_damaged(string prefix, bool abandons)
     {
         var location = Directory.CreateDirectory(PathOf("offsite")).FullName;
@@ -17,8 +17,8 @@ public sealed class OffsiteDeletionTests : TableCopyFixture
         var newer = await CreateTimeline(store, DateTimeOffset.UnixEpoch.AddDays(1), new(old.Id, 3));
         var name = await newer.List(prefix).SingleAsync();
         List<string> line = ["offsite", "delete", "--from", location, "--timeline", old.Id, "--force"];
-        line.Add("--abandon-buckets");
-        if (abandons) line.Add("--abandon-tables");
+        if (abandons) line.AddRange("--abandon-tables", "--abandon-buckets");
+        else await OffsiteImage.Delete(old, static _ => true);
 
         File.Move(Path.Combine(location, newer.Id, name), PathOf("moved"));
         Assert.Contains(name, Exits(1, await Delete()).Error);

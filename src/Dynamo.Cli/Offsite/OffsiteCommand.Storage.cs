@@ -109,6 +109,8 @@ internal sealed partial class OffsiteCommand
                 if ((old.Newest is not null && !all.Exists(other => other.NewestComplete > old.Newest))
                     || (old.Images is [.., var last] && !all.Exists(other => other.Images.LastOrDefault() > last)))
                     throw new CommandFailure(ExitCode.Failure, $"{id} has the newest restore point or image.");
+                var names = new Timeline(location.Store, id, key: null, cancel);
+                await RestoreHold.RequireNone(names, long.MaxValue);
                 var abandons = parse.GetValue(_abandon);
                 var replacement = new ReplacementCheck(location, allowsMissingKey: abandons, cancel);
                 if (old.Newest is not null)
@@ -123,10 +125,11 @@ internal sealed partial class OffsiteCommand
                 {
                     var newest = all.MaxBy(static other => other.Images.LastOrDefault())!.Id;
                     await replacement.RequireIntactImage(newest);
-                    if (!parse.GetValue(buckets)) await replacement.RequireKeys(id, newest, parse.KeyFile(storeKeys));
+                    await new ImageComparison(location, parse.KeyFile(storeKeys), cancel)
+                        .Require(old, newest, tables: !abandons, buckets: !parse.GetValue(buckets));
                 }
 
-                var names = new Timeline(location.Store, id, key: null, cancel);
+                // A restore may have begun during the downloads.
                 await RestoreHold.RequireNone(names, long.MaxValue);
                 await names.DeleteAll();
                 return Print(parse, new { Deleted = id }, $"The timeline {id} is deleted.");
@@ -157,11 +160,8 @@ internal sealed partial class OffsiteCommand
                     throw new CommandFailure(
                         ExitCode.Usage, $"--before is in the future. The time is now {OffsiteCommit.Show(now)}.");
                 var (timeline, time) = (await location.Open(parse.GetValue(_timeline), cancel), parse.GetValue(before));
-                var (points, images, tables) =
-                    await OffsitePruning.Run(timeline, time!.Value, parse.GetValue(_abandon));
-                return Print(
-                    parse, new { points, images, tables }, $"Deleted restore points: {points}. Images: {images}.",
-                    tables is [] ? null : $"Abandoned tables: {string.Join(", ", tables)}.");
+                var (points, images) = await OffsitePruning.Run(timeline, time!.Value, parse.GetValue(_abandon));
+                return Print(parse, new { points, images }, $"Deleted restore points: {points}. Images: {images}.");
             });
     }
 

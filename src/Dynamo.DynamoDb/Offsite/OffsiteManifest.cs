@@ -103,6 +103,13 @@ internal sealed record OffsiteRound(string Name, OffsiteManifest Manifest, Dicti
         earlier.Tables.TryGetValue(table.Key, out var old) && old.Ends.SequenceEqual(table.Value.Ends)
         && old with { Ends = table.Value.Ends } == table.Value);
 
+    /// <summary>Returns whether it protects a copy of a table that was restored from a point.</summary>
+    public bool HasCopyOf(string id, OffsiteCommit point)
+    {
+        var lineage = OffsiteRestoreState.LineageOf(point, id);
+        return Tables.Any(own => own.Value.Base is not null && own.Key.StartsWith(lineage, StringComparison.Ordinal));
+    }
+
     public string[] Unprotected() => [.. from table in Tables.Values where table.Base is null select table.Name];
 }
 

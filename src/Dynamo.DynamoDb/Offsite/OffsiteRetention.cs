@@ -45,6 +45,14 @@ internal static class OffsiteRetention
                 await DeleteBefore(timeline, round);
             }
 
+            // A restore that ends, or a hold that it leaves behind, delays retention by less than this.
+            if (FirstRetained(service, points, state.Point, retention + (3 * RestoreHold.Lifetime)) is { } overdue
+                && await RestoreHold.Find(timeline, overdue.Round) is { } hold)
+            {
+                var message = $"Old backups do not expire. Finish or cancel the restore that writes the object {hold}.";
+                await state.Change(store, old => old with { ExpiryError = message });
+            }
+
             await OffsiteImage.Expire(timeline, retention, now);
         }
         catch (ObjectStoreException error) when (error.Fault != ObjectFault.Unavailable)

@@ -8,7 +8,9 @@ internal sealed class RestoreHold(DynamoDbService service, OffsiteRestoreState r
 {
     public const string Prefix = "holds/";
 
-    private static readonly TimeSpan Lifetime = TimeSpan.FromDays(1), RenewEvery = TimeSpan.FromMinutes(1);
+    public static readonly TimeSpan Lifetime = TimeSpan.FromDays(1);
+
+    private static readonly TimeSpan RenewEvery = TimeSpan.FromMinutes(1);
 
     private long? _renewedAt;
 
