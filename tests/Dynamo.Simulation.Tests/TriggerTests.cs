@@ -146,6 +146,46 @@ public sealed class TriggerTests
     });
 
     [Fact]
+    public void A_repeated_creation_does_not_hide_a_replaced_stream() => Run(async () =>
+    {
+        var handler = await Create("index");
+        await Cluster.Insist("UpdateTable", Source.SetStream(false));
+        await UntilState(handler, "ended");
+        Assert.Equal("Its stream was disabled.", (await handler.Status())?.Text("error"));
+        await Cluster.Insist("UpdateTable", Source.SetStream(true));
+        await Put(3);
+        Assert.Contains("--accept-gap", $"{await Cluster.Call("CreateTrigger", handler.Request())}");
+        await Cluster.Insist("ResumeTrigger", handler.Request(("AcceptGap", true)));
+        await UntilDelivered(handler);
+        var early = new SimulatedHandler(Cluster, Source.TableName, "early").Request(("FromTime", Epoch / 1e6));
+        Assert.Contains("--from start", $"{await Cluster.Call("CreateTrigger", early)}");
+    });
+
+    [Fact]
+    public void A_cluster_whose_addresses_all_change_at_once_counts_as_a_copy() => Run(async () =>
+    {
+        await Move("a", "b");
+        var handler = await Create("index");
+        await Move("b", "c");
+        await Move("c", "d");
+        await Put(1);
+        await UntilDelivered(handler);
+        await Move("x", "y");
+        await Put(1);
+        await Cluster.Delay(5 * Second);
+        Assert.Equal((1, "stopped"), (handler.Calls, (await handler.Status())?.Text("state")));
+        await Cluster.Insist("ResumeTrigger", handler.Request(("AcceptGap", true)));
+        await UntilDelivered(handler);
+
+        Task Move(params string[] addresses)
+        {
+            foreach (var node in _tables.Simulator.Members)
+                ((SimulatedPort)((TableProcess)node.Layer!).Service.Node).Addresses = addresses;
+            return Cluster.Delay(20 * Second);
+        }
+    });
+
+    [Fact]
     public void A_restored_table_has_no_trigger() => Run(async () =>
     {
         await Create("index");

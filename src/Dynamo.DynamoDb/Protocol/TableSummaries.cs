@@ -74,7 +74,11 @@ internal static class TableSummaries
         TableStore store, IEnumerable<TableDefinition> tables, Task<IReadOnlyList<TableDefinition>?>? archive)
     {
         var archived = archive is null ? null : await TableRuntime.Join(archive).ConfigureAwait(false);
-        return await TriggerStatus.Read(store, tables.Concat(archived ?? [])).ConfigureAwait(false);
+        var triggers = await TriggerStatus.Read(store, tables.Concat(archived ?? [])).ConfigureAwait(false);
+
+        // A node without a port and without targets can lead a trigger too, and must then report what it lacks.
+        if (!triggers.IsEmpty) (store.Node.TableApi() as DynamoDbServer)?.StartSweep();
+        return triggers;
     }
 
     private static ImmutableArray<DamagedBackup> DamagedIn(IEnumerable<TableDefinition> archive) =>

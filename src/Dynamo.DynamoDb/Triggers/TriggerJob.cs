@@ -24,12 +24,14 @@ internal sealed class TriggerJob(DynamoDbService service) : Job("Running the tri
     public override async ValueTask<IEnumerable<JobStep>?> Due(JobPoll poll)
     {
         // A table that has just been deleted can be listed twice.
+        var tables = (await poll.WithArchive()).Where(it => it.Triggers is not []).DistinctBy(it => it.Id).ToList();
+        var origin = new TriggerOrigin(service.Node);
         var groups =
-            from table in (await poll.WithArchive()).Where(static it => it.Triggers is not []).DistinctBy(it => it.Id)
+            from table in tables
             from trigger in table.Triggers
             where trigger.Mode == TriggerMode.Running && trigger.Generation == table.History?.Generation
             let stream = trigger.StreamIn(table)
-            where stream is not null
+            where stream is not null && !origin.IsCopy(trigger)
             from index in Enumerable.Range(0, TriggerLane.CountOf(trigger))
             group new TriggerLane(this, new TableStream(table, stream), trigger, index)
                 by $"{table.History!.Log}-{index / LanesPerWatch}";
@@ -44,7 +46,19 @@ internal sealed class TriggerJob(DynamoDbService service) : Job("Running the tri
                 steps.Add(new(Kind, lane.Key, table.Name, () => lane.Run(watch, poll.Cancel)) { Owners = owners });
         }
 
+        foreach (var table in tables.Where(table => table.Triggers.Any(origin.IsOutdated)))
+        {
+            var owners = new WorkOwners(TableStore.ClaimKey(Kind, table.Id));
+            steps.Add(new(Kind, table.Id, table.Name, () => Refresh(table, origin)) { Owners = owners });
+        }
+
         _watches = watches;
         return steps;
+    }
+
+    private async Task<StepPause> Refresh(TableDefinition table, TriggerOrigin origin)
+    {
+        await service.Catalog.TryChange(table, origin.Refresh);
+        return 2 * JobPoll.Every;
     }
 }

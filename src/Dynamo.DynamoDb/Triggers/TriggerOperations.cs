@@ -77,10 +77,16 @@ internal static class TriggerOperations
         var table = await call.Service.Histories.Renew(await call.Catalog.Describe(tableName));
         if (!table.IsServing) throw ApiException.ResourceInUse($"The table {tableName} is {table.Status}.");
         var old = Find(table, name);
-        if (old is { Mode: not TriggerMode.Ended })
+        if (old?.Mode == TriggerMode.Ended)
+            throw ApiException.ResourceInUse(
+                $"The stream of the trigger {name} was disabled. Delete the trigger, or resume it with --accept-gap.");
+        if (old is not null)
             return old.Options == options ? true : throw ApiException.ResourceInUse(
                 $"{tableName} has a trigger {name} with other settings. Change it with 'dynamo trigger update'.");
         var hadStream = table.History?.EnabledStream() is not null;
+        if (time is not null && !(time >= table.History?.EnabledStream()?.CreatedAt
+            && time >= call.Time.GetUtcNow() - call.Service.StreamRetention))
+            throw ApiException.Validation($"{tableName} has no stream reaching back to {time:u}. Use --from start.");
         if (!hadStream)
         {
             var stream = new JsonObject { ["StreamEnabled"] = true, ["StreamViewType"] = "NEW_AND_OLD_IMAGES" };
@@ -96,7 +102,7 @@ internal static class TriggerOperations
         var starts = await Task.WhenAll(extent.Ends.Select((end, shard) => from == "start" || time is not null
             ? reader.Seek(shard, extent, time)
             : Task.FromResult(new ShardIterator(table.History.Log.Value, shard, end.Page, 0))));
-        return await call.Service.ReplaceTrigger(table, old, Start(new(name, options), table, enabled, starts));
+        return await call.Service.ReplaceTrigger(table, old, Start(call, new(name, options), table, enabled, starts));
     }
 
     private static async Task<TriggerDefinition?> Resume(ApiCall call, TableDefinition table, TriggerDefinition trigger)
@@ -105,7 +111,7 @@ internal static class TriggerOperations
         var (history, hasEnded) = (table.History!, trigger.Mode == TriggerMode.Ended);
         var extent = await new TableLog(call.Store, table).ReadExtent();
         var cursors = await TriggerCursor.ReadAll(call.Store, trigger);
-        var gap = TriggerStatus.FindGap(table, trigger, extent, cursors);
+        var gap = TriggerStatus.WhyStopped(call.Node, table, trigger, extent, cursors);
         if (gap is null && !hasEnded) return trigger with { Mode = TriggerMode.Running };
         if (gap is not null && call.Request.Boolean("AcceptGap") != true)
             throw ApiException.Validation($"{gap} To call {trigger.Options.Url} despite that, use --accept-gap.");
@@ -114,7 +120,7 @@ internal static class TriggerOperations
         var stream = own ?? history.Streams.FirstOrDefault(later => later.CreatedAt > trigger.Stream)
             ?? history.EnabledStream()
             ?? throw ApiException.Validation($"{table.Name} has no stream. Enable one, or delete the trigger.");
-        return Start(trigger, table, stream, extent.Starts.Select((start, shard) =>
+        return Start(call, trigger, table, stream, extent.Starts.Select((start, shard) =>
             own is not null && cursors[shard].At.Page >= start.Page
                 ? cursors[shard].At
                 : new ShardIterator(history.Log.Value, shard, Math.Max(start.Page, stream.Starts[shard]), 0)));
@@ -134,13 +140,14 @@ internal static class TriggerOperations
     }
 
     private static TriggerDefinition Start(
-        TriggerDefinition trigger, TableDefinition table, StreamDefinition stream, IEnumerable<ShardIterator> starts) =>
-        trigger with
+        ApiCall call, TriggerDefinition trigger, TableDefinition table, StreamDefinition stream,
+        IEnumerable<ShardIterator> starts) => trigger with
         {
             Id = TableRuntime.NewId(),
             Mode = TriggerMode.Running,
             Stream = stream.CreatedAt,
             Generation = table.History!.Generation,
+            Addresses = new TriggerOrigin(call.Node).Addresses,
             Starts = [.. starts],
         };
 }

@@ -15,6 +15,7 @@ internal static class TriggerStatus
     public static async Task<ImmutableArray<TriggerSummary>> Read(TableStore store, IEnumerable<TableDefinition> tables)
     {
         var all = tables.SelectMany(static table => table.Triggers, static (table, trigger) => (table, trigger))
+            .Where(static it => it.table.Archived is null || it.trigger.Mode != TriggerMode.Ended)
             .DistinctBy(static it => it.trigger.Id).ToList();
         var summaries = new TriggerSummary[all.Count];
         var (time, startedAt) = (store.Time, store.Time.GetTimestamp());
@@ -48,13 +49,19 @@ internal static class TriggerStatus
             : null;
     }
 
+    /// <summary>Returns the reason why a trigger needs <c>resume --accept-gap</c>, or null.</summary>
+    public static string? WhyStopped(
+        INodePort node, TableDefinition table, TriggerDefinition trigger, LogExtent extent, TriggerCursor[] cursors) =>
+        FindGap(table, trigger, extent, cursors)
+        ?? (new TriggerOrigin(node).IsCopy(trigger) ? "All nodes have new addresses, so this may be a copy." : null);
+
     /// <summary>Returns the time for which a table's log must be kept for its triggers.</summary>
     public static async Task<TimeSpan> RetentionOf(DynamoDbService service, TableDefinition table)
     {
         // A full disk would stop the writes of all tables, whereas a gap stops one trigger.
         if (table.Triggers is [] || service.FreeDiskBytes() < MinFreeDiskBytes) return TimeSpan.Zero;
         var longest = TriggerDefinition.MaxRetention.TotalSeconds;
-        var lag = (await Read(service.Store, [table])).Max(trigger => trigger.LagSeconds ?? longest);
+        var lag = (await Read(service.Store, [table])).Select(it => it.LagSeconds ?? longest).DefaultIfEmpty().Max();
         return TimeSpan.FromSeconds(Math.Min(lag + Margin.TotalSeconds, longest));
     }
 
@@ -63,10 +70,10 @@ internal static class TriggerStatus
         var log = new TableLog(store, table);
         var extent = await log.ReadExtent();
         var cursors = await TriggerCursor.ReadAll(store, trigger);
-        if (FindGap(table, trigger, extent, cursors) is { } gap)
+        if (WhyStopped(store.Node, table, trigger, extent, cursors) is { } gap)
             return Describe(table, trigger, TriggerSummary.Stopped, gap);
         if (trigger.Mode == TriggerMode.Ended)
-            return Describe(table, trigger, TriggerSummary.Ended, error: null) with { LagSeconds = 0 };
+            return Describe(table, trigger, TriggerSummary.Ended, "Its stream was disabled.") with { LagSeconds = 0 };
 
         var (stream, lag) = (new TableStream(table, trigger.StreamIn(table)!), 0.0);
         foreach (var at in cursors.Where(cursor => cursor.IsBehind(stream, extent)).Select(static cursor => cursor.At))

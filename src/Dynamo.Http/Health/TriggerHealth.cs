@@ -23,18 +23,22 @@ internal static class TriggerHealth
             TriggerSummary.Stopped => Finding(
                 Error, $"has stopped. {error}",
                 $"Delete it if this cluster is a copy. To continue anyway, run '{resume} --accept-gap'."),
+            TriggerSummary.Ended => Finding(
+                Warning, $"has ended. {error}", $"Delete it, or enable a stream and run '{resume} --accept-gap'.",
+                "trigger_ended"),
             TriggerSummary.Paused => Finding(
                 lag > MaxPausedLagSeconds ? Warning : Note, $"is paused, and {lag:0} s behind.", $"Run '{resume}'."),
             TriggerSummary.Failing => Finding(
                 lag > MaxLagSeconds ? Warning : Note, $"is failing, and {lag:0} s behind. {error}",
                 "See 'dynamo trigger list'."),
             _ when lag > MaxLagSeconds => Finding(
-                Warning, $"is {lag:0} s behind.", "Speed up its handler, or raise its batch size or concurrency."),
+                Warning, $"is {lag:0} s behind.",
+                $"Check the speed of its handler, and that every node has {Platform.TriggerTarget.Setting}."),
             _ => null,
         };
 
-        HealthFinding Finding(HealthSeverity severity, string cause, string remedy) => new(
-            severity, "trigger", table,
+        HealthFinding Finding(HealthSeverity severity, string cause, string remedy, string check = "trigger") => new(
+            severity, check, table,
             $"The trigger {name} of {(isDeleted ? "the deleted table " : "")}{table} {cause}", remedy);
     }
 }

@@ -17,6 +17,8 @@ internal sealed class SimulatedPort(DynamoNode node, TableMailbox mailbox, Func<
 
     public ClusterView? View => node.View;
 
+    public string[] Addresses { get; set; } = [];
+
     public TableMailbox TableMailbox => mailbox;
 
     public ImmutableSortedDictionary<string, BucketType> BucketTypes => View?.BucketTypes ?? Core.BucketTypes.None;

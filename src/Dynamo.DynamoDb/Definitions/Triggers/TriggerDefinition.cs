@@ -22,6 +22,9 @@ internal sealed record TriggerDefinition(string Name, TriggerOptions Options)
     /// <summary>The only <see cref="LogExtent.Generation"/> in which the trigger sends.</summary>
     public long Generation { get; init; }
 
+    /// <summary>The addresses of some nodes. A cluster with none of them is a copy, and sends nothing.</summary>
+    public IReadOnlyList<string> Addresses { get; init; } = [];
+
     /// <summary>The position of each shard that has no cursor yet.</summary>
     public ImmutableArray<ShardIterator> Starts { get; init; } = [];
 
