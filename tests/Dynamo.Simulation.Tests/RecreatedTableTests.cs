@@ -1,3 +1,4 @@
+using Dynamo.DynamoDb;
 using static Dynamo.Simulation.SimulatedTime;
 using static Dynamo.Simulation.Tests.QuietTables;
 
@@ -11,6 +12,34 @@ public class RecreatedTableTests
     [InlineData(true)]
     public void The_table_returns_under_another_name_if_its_own_is_taken(bool isRecreated) => Run(Of(3, 8), async t =>
     {
+        var old = await LoseAndReturnVolume(t, isRecreated);
+
+        Assert.IsType<Stored>(await AcceptLoss(t));
+        await t.Until(async () => (await t.Service.Catalog.ListUnmerged()).Count == 0);
+
+        string[] recovered = isRecreated ? [$"{old.Name}.recovered-{old.Id[..8]}"] : [];
+        Assert.Equal(isRecreated ? 1 : 10, await CountItems(t, old.Name));
+        Assert.Equal(10, await CountItems(t, isRecreated ? recovered[0] : old.Name));
+        Assert.Equal(recovered, await t.Service.Catalog.RecoverHiddenTables());
+        return true;
+    });
+
+    [Fact]
+    public void Only_the_catalog_waits_for_the_upgrade_to_be_finalized() => Run(
+        Of(3, 8) with { Settings = NodeSettings.Standard with { FormatLevel = PendingUpgrade.Level } }, async t =>
+        {
+            await LoseAndReturnVolume(t, isRecreated: true);
+
+            Assert.Equal(MergeFailures.NotFinalized.Message, (await AcceptLoss(t)).Message);
+
+            var unmerged = Enumerable.Range(0, 8).Select(static i => new PartitionId(i))
+                .Where(partition => ConsensusMonitor.StateOf(t.Simulator.Nodes[2], partition)!.IsUnmerged);
+            Assert.Equal(GroupOwners.CatalogPartition(t.Simulator.Ring), Assert.Single(unmerged));
+            return true;
+        });
+
+    private static async Task<TableDefinition> LoseAndReturnVolume(QuietTables t, bool isRecreated)
+    {
         await t.Fill(items: 10);
         await t.Cluster.Delay(Second);
         var (old, survivor) = (await t.Service.Catalog.Describe(Source.TableName), t.Simulator.Nodes[2]);
@@ -18,35 +47,26 @@ public class RecreatedTableTests
         await t.Cluster.Delay(20 * Second);
         var volume = survivor.Disk.Durable.Clone();
         Wipe(survivor);
-        await AcceptLoss();
+        Assert.IsType<Stored>(await AcceptLoss(t));
         if (isRecreated) await t.Fill(items: 1);
         t.Simulator.Kill(survivor);
         survivor.Disk.Replace(volume);
         t.Simulator.Start(survivor);
-        await AcceptLoss();
-        Assert.Equal(isRecreated ? 1 : 10, await CountItems(Source.TableName));
-
-        var recovered = await t.Service.Catalog.RecoverHiddenTables();
-
-        string[] expected = isRecreated ? [$"{old.Name}.recovered-{old.Id[..8]}"] : [];
-        Assert.Equal(expected, recovered);
-        Assert.Equal(10, await CountItems(isRecreated ? recovered[0] : old.Name));
-        Assert.Empty(await t.Service.Catalog.RecoverHiddenTables());
-        return true;
+        return old;
 
         void Wipe(SimulatedNode node)
         {
             t.Simulator.Kill(node, wipe: true);
             t.Simulator.Start(node);
         }
+    }
 
-        async Task AcceptLoss()
-        {
-            await t.Cluster.Delay(20 * Second);
-            await t.Until(async () => await t.Service.Node.Execute(new AcceptLossRequest(TableType.Name)) is Stored);
-        }
+    private static async Task<Outcome> AcceptLoss(QuietTables t)
+    {
+        await t.Cluster.Delay(20 * Second);
+        return await t.Service.Node.Execute(new AcceptLossRequest(TableType.Name, TimeSpan.FromSeconds(45)));
+    }
 
-        async Task<int> CountItems(string table) =>
-            (await t.Cluster.Insist("Scan", new { TableName = table })).Body.GetProperty("Count").GetInt32();
-    });
+    private static async Task<int> CountItems(QuietTables t, string table) =>
+        (await t.Cluster.Insist("Scan", new { TableName = table })).Body.GetProperty("Count").GetInt32();
 }

@@ -28,7 +28,8 @@ internal static class BucketTypeCommand
         A key of a consistent type is unavailable while a majority of its owners is down or has lost its data. If that
         data will not come back, this command reopens such keys with the newest values that the members still have.
         Acknowledged writes may be lost and deleted keys may return. Partitions that have a majority are not changed,
-        so a transaction may be kept in part.
+        so a transaction may be kept in part. If no undamaged replica survives, the rows of a node that healing has
+        replaced are merged too, which brings back the keys that were deleted since it went down.
 
         A table whose items or change log may be in a reopened partition gets a new stream, and loses its recovery
         window, even one that a restored backup contains. Table backups and deleted tables are kept.

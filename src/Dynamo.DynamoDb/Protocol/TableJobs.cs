@@ -12,6 +12,7 @@ internal static class TableJobs
         new CaptureJob(service.Histories),
         new HistoryMaintenance(service),
         .. OffsiteJob.All(service),
+        new HiddenTableJob(service.Catalog),
         new IndexConversion(service),
         new EntryCleanup(service.Store),
         new PassJob(service, isAwaited: true),

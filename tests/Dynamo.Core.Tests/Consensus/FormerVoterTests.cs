@@ -51,6 +51,17 @@ public sealed class FormerVoterTests
     }
 
     [Fact]
+    public void Its_rows_are_merged_if_the_merge_finds_the_survivor_damaged()
+    {
+        ReplaceVoterAndDelete();
+        var survivor = RottingStore.Install(_c.Cluster, _voters[0]);
+        Wipe(_voters[1..]);
+        survivor.Corrupt(_kept);
+
+        Assert.Equal(("deleted", "kept"), AcceptLossAndRead());
+    }
+
+    [Fact]
     public void Its_rows_are_merged_if_no_voter_survives()
     {
         ReplaceVoterAndDelete();

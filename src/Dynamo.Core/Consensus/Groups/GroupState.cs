@@ -117,6 +117,10 @@ internal sealed record GroupState(
     public GroupState AfterDamage() => Report.Role switch
     {
         GroupRole.Active when Report.Configuration.Epoch > 0 => WithRole(GroupRole.Resigned, isSource: false),
+
+        // A stale source may have the last copy of the row. The group is lost again, and the next merge includes it.
+        GroupRole.Clearing or GroupRole.Syncing or GroupRole.Retired when !Report.Configuration.StaleSources.IsEmpty =>
+            WithRole(Report.Role == GroupRole.Retired ? GroupRole.Retired : GroupRole.Resigned, isSource: false),
         GroupRole.Syncing when Report.Configuration.IsForced => WithRole(GroupRole.Clearing, isSource: true),
 
         // It may have voted already, and would forget that if it cleared its rows and went on in the same epoch.

@@ -38,7 +38,7 @@ internal sealed class LossRecovery(
 
     // The groups that did not serve in the last complete survey; 0 if any of them had yet to be forced.
     private int _merging;
-    private bool _hasFoundLoss, _hasUnmergedRows;
+    private bool _hasFoundLoss, _hasUnmergedRows, _awaitsFinalization;
     private int _timeouts;
 
     public static NotReady NotLoaded(NodeId self) =>
@@ -103,7 +103,7 @@ internal sealed class LossRecovery(
         }
         else if (_notServing == 0)
         {
-            Finish(new Stored(ReadOnlyMemory<byte>.Empty, []));
+            Finish(_awaitsFinalization ? MergeFailures.NotFinalized : new Stored(ReadOnlyMemory<byte>.Empty, []));
         }
         else if (request.OnlyWaits && _confirmed.Count > 0)
         {
@@ -147,13 +147,18 @@ internal sealed class LossRecovery(
             return null;
         }
 
+        // The other groups go ahead, unless they need this one for a new generation.
+        if (isUnmerged && type.Name == TableType.Name && Node.View.FormatLevel < GroupConfiguration.MergeLevel
+            && partition == GroupOwners.CatalogPartition(Node.View.Ring).Index)
+        {
+            _awaitsFinalization = true;
+            return partition == _generationPartition && !_isGenerationServed ? MergeFailures.NotFinalized : null;
+        }
+
         _notServing++;
         _hasUnmergedRows |= isUnmerged;
         if (MemberWith(GroupFault.Unreadable) is { IsNone: false } damaged)
             return MergeFailures.Unreadable(damaged, partition);
-
-        if (isUnmerged && type.Name == TableType.Name && Node.View.FormatLevel < GroupConfiguration.MergeLevel
-            && partition == GroupOwners.CatalogPartition(Node.View.Ring).Index) return MergeFailures.NotFinalized;
 
         // A member that has yet to adopt a forced configuration may be about to offer its unmerged rows.
         var latest = group.Latest;

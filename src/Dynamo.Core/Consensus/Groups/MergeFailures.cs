@@ -5,7 +5,8 @@ internal static class MergeFailures
 {
     public static BadRequest NotFinalized => new(
         "A returned data directory has table definitions. Before the upgrade is finalized, merging them could lose a "
-        + $"table whose name has been used again. {Upgrades.Advice}");
+        + "table whose name has been used again. Keep that directory. Upgrade any remaining members without waiting "
+        + "for safe-to-stop, run 'dynamo upgrade finalize --confirm', and then accept the loss again.");
 
     public static BadRequest StoreReplaced(NodeId member) => new(
         $"{member} has an empty or different data directory since the loss was accepted, so its rows cannot be merged. "

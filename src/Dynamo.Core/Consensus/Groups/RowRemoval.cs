@@ -36,8 +36,12 @@ internal sealed class RowRemoval(ConsensusNode node, ConsensusGroup group) : Con
         if (group.Rows.ScanKeys(_cursor) is not { } keys)
         {
             Pause(Node.Settings.ReplicaTimeout);
+            return;
         }
-        else if (keys.Count == 0)
+
+        // The scan may have found damage that ended the role.
+        if (!IsCurrent) return;
+        if (keys.Count == 0)
         {
             var next = _report.Role == GroupRole.Clearing ? GroupRole.Syncing : GroupRole.None;
             group.ChangeRole(group.State.WithRole(next, _report.IsSource));
@@ -50,7 +54,10 @@ internal sealed class RowRemoval(ConsensusNode node, ConsensusGroup group) : Con
         {
             _cursor = keys[^1];
             if (group.VotesWhileSyncing) Node.Budget.Transfers.Charge(keys.Count, bytes: 0, Node.Now);
-            var removed = keys.Where(key => !_report.IsSource || group.Rows.AreStale || IsCorrupt(key));
+            var keepsIntactRows = _report.IsSource && !group.Rows.AreStale;
+            var removed = keepsIntactRows ? keys.FindAll(IsCorrupt) : keys;
+            if (keepsIntactRows && removed.Count > 0) group.OnDamage();
+            if (!IsCurrent) return;
             Node.Budget.Write([.. removed.Select(group.Rows.Remove)], () =>
             {
                 if (IsCurrent) WakeAt(Node.Now);
