@@ -21,6 +21,9 @@ internal sealed class Nemesis(Fleet fleet, IReadOnlyList<FaultChoice> choices, u
     /// <summary>The kind of the first fault, or null to choose it like the others.</summary>
     public FaultChoice? First { get; init; }
 
+    /// <summary>The same for the second fault.</summary>
+    public FaultChoice? Second { get; init; }
+
     /// <summary>The injected faults, in order.</summary>
     public IReadOnlyList<FaultWindow> Windows => _windows;
 
@@ -35,7 +38,8 @@ internal sealed class Nemesis(Fleet fleet, IReadOnlyList<FaultChoice> choices, u
         while (true)
         {
             if (left.Count == 0) left.AddRange(choices.SelectMany(static c => Enumerable.Repeat(c, c.Times)));
-            var choice = (_windows.Count == 0 ? First : null) ?? left[_random.Below(left.Count)];
+            var choice = _windows.Count switch { 0 => First, 1 => Second, _ => null }
+                ?? left[_random.Below(left.Count)];
             left.Remove(choice);
             var fault = choice.Draw(fleet, _random);
             var usual = TimeSpan.FromSeconds(ShortestSeconds + _random.Below(LongestSeconds - ShortestSeconds + 1));

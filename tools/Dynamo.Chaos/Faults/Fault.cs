@@ -64,7 +64,7 @@ internal abstract class Fault
     public virtual Task Recover(Fleet fleet, CancellationToken cancel) => Task.CompletedTask;
 
     /// <summary>Picks distinct random nodes of one cluster, in ascending order.</summary>
-    private static int[] PickNodes(Fleet fleet, Prng random, int count)
+    protected static int[] PickNodes(Fleet fleet, Prng random, int count)
     {
         var cluster = PickCluster(fleet, random);
         var nodes = new SortedSet<int>();

@@ -20,6 +20,8 @@ internal static class BankRun
         using var fleet = new Fleet(bed, options.Nodes, options.NodeProgram, run, options.Histories, diskMegabytes: 192);
         fleet.Engine = options.Engine;
         fleet.ServesDynamoDb = options.DynamoDb;
+        var heals = options is { DynamoDb: true, Nodes: > HealFault.Survivors, Minutes: >= HealFault.MinMinutes };
+        if (heals) fleet.Settings = [HealFault.Setting];
         var choices = Fault.Possible(options.Faults, fleet, log);
         for (var node = 0; node < fleet.Count; node++) fleet.Start(node);
         await fleet.WhenConnected(cancel);
@@ -31,7 +33,11 @@ internal static class BankRun
         var kills = new List<CoordinatorKill>();
         var killCoordinator = new FaultChoice(
             CoordinatorKillFault.Name, "", (_, random) => new CoordinatorKillFault(bank, random.Below(fleet.Count), kills), Times: 4);
-        var nemesis = new Nemesis(fleet, [killCoordinator, .. choices], options.Seed, log) { First = killCoordinator };
+        var nemesis = new Nemesis(fleet, [killCoordinator, .. choices], options.Seed, log)
+        {
+            First = killCoordinator,
+            Second = heals ? HealFault.Choice : null,
+        };
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         var load = Task.WhenAll(Enumerable.Range(0, Clients)
             .Select(i => new BankClient(bank, fleet.Count, new Prng(options.Seed + 1_000 + (ulong)i), usesTokens: i % 2 == 0))

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Dynamo.Bench.Figures;
 using Dynamo.Bench.Loads;
 using Dynamo.Bench.Processes;
+using Dynamo.Chaos.Faults;
 
 namespace Dynamo.Bench.Scenarios.Availability;
 
@@ -10,13 +11,14 @@ namespace Dynamo.Bench.Scenarios.Availability;
 internal static class AvailabilityScenario
 {
     private const string None = "none", Freeze = "freeze", Restart = "restart", Kill = "kill", Join = "join";
+    private const string Heal = "heal";
     private const string Table = "table", FullTable = "full-table", Bucket = "bucket", Etcd = "etcd";
     private const int DefaultItems = 50_000, Victim = 1, EtcdMembers = 3;
 
     // Keeps etcd well below its default quota of 2 GB.
     private const int MaxEtcdItems = 100_000;
 
-    public static readonly IReadOnlyList<string> Events = [None, Freeze, Restart, Kill, Join];
+    public static readonly IReadOnlyList<string> Events = [None, Freeze, Restart, Kill, Join, Heal];
     public static readonly IReadOnlyList<string> Targets = [Table, FullTable, Bucket, Etcd];
 
     /// <summary>The seconds are those without an event. A freeze lasts half as long, and a recovery a third.</summary>
@@ -26,6 +28,7 @@ internal static class AvailabilityScenario
     public static IEnumerable<Limit> Limits =>
         from target in (string[])[Table, FullTable, Bucket]
         from name in Events
+        where (target, name) is not (Bucket, Heal)
         select new Limit($"{target} {name}", EventRecord.P999, name is Restart or Kill ? 1000 : 300);
 
     public static IEnumerable<string> SkippedParts(BenchEnvironment env) =>
@@ -47,6 +50,7 @@ internal static class AvailabilityScenario
         BenchEnvironment env, string target, [EnumeratorCancellation] CancellationToken cancel)
     {
         var (isTable, joins) = (target != Bucket, env.Events.Count(static name => name == Join));
+        if (env.Events.Contains(Heal)) env = env with { NodeSettings = [.. env.NodeSettings, HealFault.Setting] };
         await using var fleet = await NodeFleet.Start(
             env with { ServesDynamoDb = isTable }, env.Nodes, env.Engine, cancel, more: joins);
         var nodes = Enumerable.Range(0, env.Nodes + joins)
@@ -63,13 +67,19 @@ internal static class AvailabilityScenario
         load.Begin(env.Nodes);
         await Pause(env.WarmUp, cancel);
 
-        foreach (var name in env.Events)
+        foreach (var name in env.Events.Where(name => isTable || name != Heal))
         {
             await events.WhenSafeToStop();
             if (name == Join)
             {
                 await events.StageJoin();
                 load.AddNode();
+            }
+            else if (name == Heal)
+            {
+                if (!events.CanHeal) throw new BenchException("The event heal needs --nodes 4, or a join before it.");
+                await events.Stop(Victim);
+                await events.WhenHealing();
             }
 
             (int ExitCode, TimeSpan Duration) commit = default;
@@ -79,6 +89,7 @@ internal static class AvailabilityScenario
                 Restart => events.RollingRestart,
                 Kill => () => events.KillAndRestart(Victim),
                 Join => async () => commit = await events.Commit(),
+                Heal => events.WhenHealed,
                 _ => null,
             };
             var sample = await Measure(env, load, $"{target} {name}", action, cancel);
@@ -87,6 +98,7 @@ internal static class AvailabilityScenario
             yield return name == Join
                 ? sample.With(("commit_exit_code", commit.ExitCode), ("commit_seconds", commit.Duration.TotalSeconds))
                 : sample;
+            if (name == Heal) await events.Return(Victim);
             fleet.CheckAlive();
         }
     }

@@ -1,7 +1,9 @@
 using System.Diagnostics;
+using System.Text.Json;
 using Dynamo.Bench.Loads;
 using Dynamo.Bench.Processes;
 using Dynamo.Chaos.Beds;
+using Dynamo.Chaos.Faults;
 
 namespace Dynamo.Bench.Scenarios.Availability;
 
@@ -10,6 +12,31 @@ internal sealed class ClusterEvents(BenchEnvironment env, NodeFleet fleet, Balan
 {
     private const string MaxWaitSeconds = "1800";
     private int _members = env.Nodes;
+
+    /// <summary>Whether the cluster has a node that can be a fallback voter.</summary>
+    public bool CanHeal => _members > HealFault.Survivors;
+
+    /// <summary>Stops a node other than the first, and waits until the load avoids it.</summary>
+    public async Task Stop(int node)
+    {
+        await fleet.Stop(node);
+        await fleet.Until(() => Task.FromResult(!load.IsHealthy(node)), "a stopped node is still healthy", cancel);
+    }
+
+    /// <summary>Waits until the stopped node is out, and its groups have begun to move.</summary>
+    public Task WhenHealing() => fleet.Until(
+        async () => (await fleet.Get(0, "/stats", cancel))?.GetProperty("consistent_groups_unsettled").GetInt64() > 0
+            || HealFault.Count(await fleet.Get(0, "/admin/node", cancel), "healed") > 0,
+        "healing has not begun", cancel);
+
+    public Task WhenHealed() => WhenStatus(static status => HealFault.Count(status, "healed") > 0);
+
+    /// <summary>Starts a node that is out, and waits until it has its votes back.</summary>
+    public async Task Return(int node)
+    {
+        fleet.Start(node);
+        await WhenStatus(HealFault.IsOver);
+    }
 
     public async Task RollingRestart()
     {
@@ -66,6 +93,15 @@ internal sealed class ClusterEvents(BenchEnvironment env, NodeFleet fleet, Balan
         if (await Tool(["wait", "safe-to-stop", .. node, "--timeout", MaxWaitSeconds]) is not 0 and var exitCode)
             throw new BenchException($"dynamo wait safe-to-stop exited with {exitCode}; the logs are in {env.Logs}.");
     }
+
+    private Task WhenStatus(Func<JsonElement?, bool> condition) => fleet.Until(
+        async () =>
+        {
+            // The status is costly enough to disturb the measurement.
+            await Task.Delay(TimeSpan.FromSeconds(1), cancel);
+            return condition(await fleet.Get(0, "/admin/node", cancel));
+        },
+        "the votes have not moved", cancel, TimeSpan.FromMinutes(30));
 
     private async Task Restart(int node)
     {
