@@ -29,7 +29,7 @@ internal static class ClusterHealing
         var resume = new DocumentedCommand("resume", "End a pause of healing.", ResumeDetails);
         Bind(pause, parse => $"pause?seconds={ToSeconds(parse.GetValue(duration)!)}", "Healing is paused.");
         Bind(resume, static _ => "resume", "Healing is not paused.");
-        return new Command("healing", "Pause or resume the healing of tables and consistent buckets.") { pause, resume };
+        return new("healing", "Pause or resume the healing of tables and consistent buckets.") { pause, resume };
 
         void Bind(Command command, Func<ParseResult, string> target, string result) =>
             session.Bind(command, async (parse, node, cancel) =>

@@ -23,6 +23,8 @@ internal sealed record OutSet(RegisterStamp Stamp, ImmutableArray<OutMember> Mem
 
     public bool IsReturning(NodeId node) => Members.Contains(new OutMember(node, IsReturning: true));
 
+    public bool Contains(NodeId node) => IsOut(node) || IsReturning(node);
+
     public bool Obeys(HealingRule rule) => rule != IgnoredRule;
 
     /// <summary>Replaces each absent owner, in its position, with the next eligible node in ring order.</summary>
@@ -84,6 +86,7 @@ internal enum HealingRule
     KeepSize,
     KeepReachableVoters,
     NeedMajority,
+    NeedQuorum,
     HeardByNone,
     NoMassFailure,
     NoZoneFailure,

@@ -39,6 +39,8 @@ internal static class HealingCodec
             to.Count(member.Votes.Substituted);
             to.Bool(member.Votes.AreBack);
         }
+
+        to.Signed(report.LargestBytes);
     }
 
     public static HealingGossip ReadGossip(ref WireReader from)
@@ -64,7 +66,7 @@ internal static class HealingCodec
                 new VoteTally(from.Count(int.MaxValue), from.Bool())));
         }
 
-        return report with { Members = members.DrainToImmutable() };
+        return report with { Members = members.DrainToImmutable(), LargestBytes = from.Signed() };
     }
 
     private static void Write(WireWriter to, RegisterStamp stamp)

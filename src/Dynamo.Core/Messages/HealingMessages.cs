@@ -13,7 +13,11 @@ internal sealed record HealingGossip(RequestId Id, OutSet Out, HealingPause Paus
 /// <param name="Members">The members that it cannot reach, and those of the out set.</param>
 internal sealed record HealingReport(
     HealingGossip Registers, bool IsStored, long Room, long PartitionBytes, ImmutableArray<MemberEvidence> Members)
-    : Message;
+    : Message
+{
+    /// <summary>The size of the largest partition that the node stores.</summary>
+    public long LargestBytes { get; init; }
+}
 
 /// <summary>One node's knowledge of a member.</summary>
 /// <param name="Node">The member.</param>

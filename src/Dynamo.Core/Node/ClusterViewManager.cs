@@ -48,7 +48,7 @@ internal sealed class ClusterViewManager : INodeMachine
         _clocks = new ClockWatch(self, settings)
         {
             Rings = () => Membership!.State,
-            IsOut = node => _healer!.Out.IsOut(node) && !_detector.IsReachable(node),
+            IsOut = node => _healer!.Out.Contains(node) && !_detector.IsReachable(node),
         };
         _gossip = new Gossip(self, founding, Gossip.Recall(store), settings, entropy()) { Rings = () => Membership!.State };
         Membership = new Membership(self, founding, store.Cell(Core.Membership.Cell), store, settings, entropy())

@@ -75,7 +75,9 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
 
         // Without a majority there is nothing to catch up with.
         foreach (var voter in group.HasMajority ? behind : []) Count(Kind.CatchingUp, type, voter);
-        foreach (var owner in owners)
+
+        // A member that is up but still out has its copy ahead of it.
+        foreach (var owner in owners.Union(GroupOwners.Of(_ring, type, partition, view.FormatLevel)))
             if (!Unknown.Contains(owner) && !group.IsHeldBy(owner)) Count(Kind.GroupsMissing, type, owner);
 
         if (group.HasMajority)
@@ -103,7 +105,7 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
     public SafetyReport Finish(ClusterView current)
     {
         // A node that has just started or is isolated knows nothing of the writes that it has missed.
-        var replaced = Unknown.Count(view.Out.IsOut);
+        var replaced = Unknown.Count(view.Out.Contains);
         var isIsolated = 2 * (Unknown.Count - replaced) >= members.Length - replaced;
         if (isIsolated) _unconfirmed.UnionWith(members);
         var problems = NodeProblems().Concat(_groupCounts.Select(GroupProblem))

@@ -4,6 +4,6 @@ namespace Dynamo.Core;
 internal interface IDiskUsage
 {
     /// <summary>Returns the bytes that fit before the disk is full to a percentage; negative beyond it.</summary>
-    /// <remarks>It is <see cref="long.MaxValue"/> if the file system does not report its size.</remarks>
+    /// <remarks>It is <see cref="long.MaxValue"/> if the file system has no size, and -1 after an error.</remarks>
     long MeasureRoom(int percent);
 }

@@ -17,7 +17,7 @@ public sealed partial class SqliteEngine : IDiskUsage
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            return long.MaxValue;
+            return -1;
         }
     }
 }

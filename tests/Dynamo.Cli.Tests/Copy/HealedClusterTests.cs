@@ -42,7 +42,7 @@ public sealed class HealedClusterTests : ClusterRestoreFixture
         foreach (var invalid in (string[])["", "4", "0s", "8d", "1.5h", "99999999999s"])
             Exits(2, await Run(cluster, "cluster healing pause", invalid));
 
-        await Eventually("the level is known", async () => (await Run(cluster, "cluster healing pause 4h")).ExitCode == 0);
+        await Eventually("it is paused", async () => (await Run(cluster, "cluster healing pause 4h")).ExitCode == 0);
         await Eventually("the pause is reported", IsPaused);
         Exits(0, await Run(cluster, "cluster healing resume"));
         await Eventually("the pause has ended", async () => !await IsPaused());

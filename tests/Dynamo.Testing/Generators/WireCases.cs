@@ -62,8 +62,12 @@ internal static class WireCases
         r => new DiskNotice(r.Chance(0.5)),
         Registers,
         r => new HealingReport(
-            Registers(r), r.Chance(0.5), (long)r.Next(), r.Below(1 << 30), Any.Many(r, 3, static e => new MemberEvidence(
-                Any.Node(e), e.Chance(0.5), TimeSpan.FromSeconds(e.Below(9_999)), new(e.Below(300), e.Chance(0.5))))),
+            Registers(r), r.Chance(0.5), (long)r.Next(), r.Below(1 << 30),
+            Any.Many(r, 3, static e => new MemberEvidence(
+                Any.Node(e), e.Chance(0.5), TimeSpan.FromSeconds(e.Below(9_999)), new(e.Below(300), e.Chance(0.5)))))
+        {
+            LargestBytes = r.Below(1 << 30),
+        },
         r => new ClockAsk(new Instant(r.Below(1 << 30))),
         r => new ClockIs(new Instant(r.Below(1 << 30)), new Instant(r.Below(1 << 30))),
         r => new ListPage(Any.Id(r), Any.Many(r, 5, Any.Partition), MaybeBucket(r), MaybeKey(r)),

@@ -43,6 +43,9 @@ internal sealed class BackgroundBudget : ConsensusTask
     /// <summary>The time that the latest vote took to become durable.</summary>
     public TimeSpan LastVoteDelay { get; private set; }
 
+    /// <summary>The time at which the latest page of <see cref="Write"/> became durable.</summary>
+    public Instant PageWrittenAt { get; private set; }
+
     /// <summary>Whether pages are delayed on purpose, so that a slow copy is no sign of a fault.</summary>
     public bool IsPacing => Node.BackgroundShare() < 1 || Transfers.Next > Node.Now;
 
@@ -126,6 +129,7 @@ internal sealed class BackgroundBudget : ConsensusTask
         Node.Write(changes, () =>
         {
             Charge(startedAt);
+            PageWrittenAt = Node.Now;
             onDurable();
         });
     }

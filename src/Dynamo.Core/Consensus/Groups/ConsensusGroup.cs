@@ -134,9 +134,10 @@ internal sealed class ConsensusGroup
     /// <summary>The nodes that should vote: the owners in the target ring, or their fallbacks.</summary>
     public ImmutableArray<NodeId> Owners => GroupOwners.Target(_node.View, Type, Id.Partition, Configuration);
 
-    /// <summary>Whether the node is a voter that lacks the rows, or that reaches fewer than n_val voters.</summary>
+    /// <summary>Whether the node is a voter that lacks the rows, or that reaches too few voters.</summary>
     public bool IsUnderReplicated => Role > GroupRole.Retired && Configuration.Epoch > 0 && (!State.Report.OffersRows
-        || Configuration.Nodes.Count(_node.IsReachable) < Math.Min(Type.NVal, Configuration.Voters.Length));
+        || Configuration.Nodes.Count(_node.IsReachable)
+            < Math.Min(Math.Max(Type.NVal, Configuration.Majority + 1), Configuration.Voters.Length));
 
     /// <summary>Whether every node follows redirects, and understands a <see cref="RowCoverage"/>.</summary>
     public bool MovesGradually => _node.View.SpokenLevel >= MoveSteps.Level;

@@ -33,7 +33,7 @@ internal sealed class GroupGauge(ConsensusNode node, GroupTable groups) : Consen
     public override void OnTimer()
     {
         _progressAt ??= Node.Now;
-        HealthFinding[] findings = [.. GroupFindings.Of(Node.Self, groups.All), .. WatchCopies(_progressAt.Value)];
+        HealthFinding[] findings = [.. GroupFindings.Of(Node.Self, groups.All), .. WatchCopies()];
         if (_findings?.SequenceEqual(findings) != true)
             Node.Effects.Observe(new Observation.HealthReported(GroupFindings.Component, [.. findings]));
         _findings = findings;
@@ -52,10 +52,12 @@ internal sealed class GroupGauge(ConsensusNode node, GroupTable groups) : Consen
         _copiedBytes = 0;
     }
 
-    private HealthFinding[] WatchCopies(Instant progressAt)
+    private HealthFinding[] WatchCopies()
     {
-        List<ConsensusGroup> copying = [.. groups.All.Where(static group => group.Role == GroupRole.Syncing)];
+        List<ConsensusGroup> copying =
+            [.. groups.All.Where(static group => group.Role is GroupRole.Clearing or GroupRole.Syncing)];
         if (copying.Count == 0) return [];
+        if (Node.Budget.PageWrittenAt > _progressAt) _progressAt = Node.Budget.PageWrittenAt;
         if (IsStalled && Node.Now >= _restartedAt + StallTime)
         {
             _restartedAt = Node.Now;
@@ -63,7 +65,7 @@ internal sealed class GroupGauge(ConsensusNode node, GroupTable groups) : Consen
             Node.Effects.Observe(new Observation.MovesRestarted(copying.Count));
         }
 
-        WakeBy((IsStalled ? _restartedAt : progressAt) + StallTime);
+        WakeBy((IsStalled ? _restartedAt : _progressAt!.Value) + StallTime);
         return IsStalled ? [GroupFindings.Stalled(Node.Self, copying)] : [];
     }
 

@@ -139,9 +139,13 @@ internal sealed class Healer(NodeId self, INodeStore store, NodeSettings setting
         List<NodeId> listed = [.. Out.Members.Select(static member => member.Node)];
         var members = listed.Union(_view.Everybody.Where(node => !_view.IsReachable(node))).Select(node =>
             new MemberEvidence(node, _view.IsReachable(node), _contacts.DurationOf(node), TallyOf(node)));
-        var room = (store as IDiskUsage)?.MeasureRoom(HealingSurvey.MaxDiskPercent) ?? long.MaxValue;
-        var bytes = store.Sizes() is { Count: > 0 } sizes ? sizes.Values.Sum(static s => s.Bytes) / sizes.Count : 0;
-        return new HealingReport(_registers.ToMessage(id), _registers.IsStored, room, bytes, [.. members]);
+        var room = _view.VoterId == 0 ? -1 : (store as IDiskUsage)?.MeasureRoom(HealingSurvey.MaxDiskPercent);
+        var sizes = (store.Sizes()?.Values ?? []).Select(static size => size.Bytes).DefaultIfEmpty().ToList();
+        var mean = sizes.Sum() / sizes.Count;
+        return new(_registers.ToMessage(id), _registers.IsStored, room ?? long.MaxValue, mean, [.. members])
+        {
+            LargestBytes = sizes.Max(),
+        };
 
         VoteTally TallyOf(NodeId node) => _tallied?.Stamp == Out.Stamp
             ? _tallied.Tallies.ElementAtOrDefault(listed.IndexOf(node))

@@ -37,9 +37,9 @@ internal static class HealingFindings
     {
         var healed = Math.Min(survey.CountSubstituted(node), fallbacks.Count);
         var progress = $"{healed} of its {fallbacks.Count} consistent partitions have a new replica";
-        if (healed == fallbacks.Count) return Down(survey, node, "healed", progress);
-        var obstacle = set.FullDisks.Intersect(fallbacks).ToList() is [_, ..] full
-            ? $"{string.Join(", ", full)} would use more than {HealingSurvey.MaxDiskPercent}% of the disk"
+        var risk = survey.IsCatalogAtRisk ? ", but the table catalog needs all of its remaining voters" : "";
+        if (healed == fallbacks.Count) return Down(survey, node, "healed", progress + risk);
+        var obstacle = set.FullDisks.Intersect(fallbacks).ToList() is [_, ..] full ? HealingSurvey.NoRoomOn(full)
             : fallbacks.Contains(default) ? $"{fallbacks.Count(static f => f.IsNone)} have no eligible fallback node"
             : null;
         return obstacle is null
@@ -50,7 +50,7 @@ internal static class HealingFindings
     private static HealthFinding Down(HealingSurvey survey, NodeId node, string check, string state) => new(
         HealthSeverity.Warning, check, node.Name,
         $"{node} has been down for {Format(survey.SilenceOf(node))}; {state}.",
-        $"Start it, or if it is lost for good, run 'dynamo cluster remove {node}' and commit.");
+        "Start it, or replace it if it is lost for good. See docs/operations/healing.md.");
 
     private static string Format(TimeSpan time) => time switch
     {

@@ -21,7 +21,13 @@ internal sealed class HealingSurvey(
     public NodeSettings Settings => settings;
 
     /// <summary>The members that are not out, and that the surveying node cannot reach.</summary>
-    public List<NodeId> Silent => field ??= [.. MembersIn(view, current).Where(node => !view.IsReachable(node))];
+    public List<NodeId> Silent => field ??= [.. _ring.Members.Select(static member => member.Node)
+        .Where(node => !current.IsOut(node) && !view.IsReachable(node))];
+
+    /// <summary>Whether the catalog's group has extra voters, but reaches no more than a majority.</summary>
+    public bool IsCatalogAtRisk => view.ConsistentTypes.TryGetValue(TableType.Name, out var type)
+        && GroupOwners.Of(view, type.Name, type.NVal, GroupOwners.CatalogPartition(_ring)) is var voters
+        && voters.Length > type.NVal && voters.Count(view.IsReachable) <= (voters.Length / 2) + 1;
 
     /// <summary>Returns the time for which a member must be reachable to come back in.</summary>
     public static TimeSpan ReturnTime(NodeSettings settings) =>
@@ -31,16 +37,23 @@ internal sealed class HealingSurvey(
     public static bool IsMajority(ClusterView view, OutSet set, IEnumerable<NodeId> nodes) =>
         2 * MembersIn(view, set).Intersect(nodes).Count() > MembersIn(view, set).Count();
 
+    public static string NoRoomOn(List<NodeId> nodes) =>
+        $"{string.Join(", ", nodes)} would use more than {MaxDiskPercent}% of the disk, or cannot store votes";
+
     /// <summary>Returns the next out set, still with the stamp of the current one.</summary>
     public OutSet Decide()
     {
+        // The set of an isolated node may be outdated, and any change would give it the latest stamp.
+        var hasQuorum = IsMajority(view, current, reports.Keys) || MembersIn(view, current).All(reports.ContainsKey);
+        if (!hasQuorum && current.Obeys(HealingRule.NeedQuorum)) return current;
         var next = current with { Members = [.. current.Members.Where(Stays).Select(Readmit)] };
 
         // One member at a time, so that the projection of the disks includes the moves for the previous one.
         if (Silent.Find(node => IsDue(node) && ObstacleTo(node) is null) is { IsNone: false } due)
             next = WithOut(next, due);
+        var largest = reports.Values.Max(static report => report.LargestBytes);
         var full = view.Everybody.Where(node => reports.TryGetValue(node, out var report)
-            ? report.Room < report.PartitionBytes
+            ? report.Room < largest
             : current.FullDisks.Contains(node));
         return next with { FullDisks = next.IsEmpty ? [] : [.. full] };
     }
@@ -50,10 +63,11 @@ internal sealed class HealingSurvey(
     {
         var next = WithOut(current, node);
         if (settings.HealAfter == TimeSpan.Zero) return "dynamo.healing.after is off";
-        if (!FallbacksOf(node, next).Any(static fallback => !fallback.IsNone))
+        if (FallbacksOf(node, next).All(static fallback => fallback.IsNone))
             return "its partitions have no eligible fallback node";
         if (IsPaused) return "healing is paused";
-        if (current.Obeys(HealingRule.NoMassFailure) && 3 * Silent.Count > MembersIn(view, current).Count())
+        if (current.Obeys(HealingRule.NoMassFailure)
+            && 3 * MembersIn(view, current).Count(Silent.Contains) > MembersIn(view, current).Count())
             return "more than a third of the members are down, which suggests a network failure";
         if (current.Obeys(HealingRule.NoZoneFailure) && FailedZone() is { } zone)
             return $"all of zone {zone} is down, which suggests a network failure";
@@ -62,9 +76,7 @@ internal sealed class HealingSurvey(
         if (current.Obeys(HealingRule.HeardByNone)
             && reports.Keys.Except(Witnesses(node, isReachable: false, TimeSpan.Zero)).ToList() is [var hearer, ..])
             return $"{hearer} can still reach it";
-        return current.Obeys(HealingRule.ProjectDisks) && Overfilled(next) is [_, ..] full
-            ? $"{string.Join(", ", full)} would use more than {MaxDiskPercent}% of the disk"
-            : null;
+        return current.Obeys(HealingRule.ProjectDisks) && Overfilled(next) is [_, ..] full ? NoRoomOn(full) : null;
     }
 
     /// <summary>Returns a member's fallback in each group that needs one, or none where no node is eligible.</summary>
@@ -79,8 +91,10 @@ internal sealed class HealingSurvey(
 
     public int CountSubstituted(NodeId node) => EvidenceOn(node).Sum(static evidence => evidence.Votes.Substituted);
 
+    // A member that fails again while it is returning counts as out, because fallbacks may still have its votes.
     private static IEnumerable<NodeId> MembersIn(ClusterView view, OutSet set) =>
-        GroupConfiguration.TargetRingOf(view).Ring.Members.Select(static m => m.Node).Where(node => !set.IsOut(node));
+        GroupConfiguration.TargetRingOf(view).Ring.Members.Select(static m => m.Node)
+            .Where(node => !set.Contains(node) || (set.IsReturning(node) && view.IsReachable(node)));
 
     private static OutSet WithOut(OutSet set, NodeId node) => set with
     {
@@ -113,7 +127,8 @@ internal sealed class HealingSurvey(
     // A node with a wiped store knows only the initial members at first, and must not drop the others.
     private bool Stays(OutMember member) => !view.Everybody.Contains(member.Node)
         ? !view.Departed.Contains(member.Node)
-        : !member.IsReturning || !MembersIn(view, current).All(node => reports.TryGetValue(node, out var report)
+        : !member.IsReturning || !view.IsReachable(member.Node) || !MembersIn(view, current).All(node =>
+            reports.TryGetValue(node, out var report)
             && report.Registers.Out.Stamp == current.Stamp && EvidenceOn(member.Node, report)?.Votes.AreBack == true);
 
     private string? FailedZone() => _ring.Members.Where(member => member.Zone.Length > 0 && !current.IsOut(member.Node))

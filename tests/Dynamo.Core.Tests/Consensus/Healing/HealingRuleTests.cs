@@ -8,6 +8,7 @@ public sealed class HealingRuleTests
         [HealingRule.KeepSize] = ShrinksGroupWithoutFallback,
         [HealingRule.KeepReachableVoters] = FollowsStaleGossip,
         [HealingRule.NeedMajority] = TrustsOneWitness,
+        [HealingRule.NeedQuorum] = OverwritesSetFromMinority,
         [HealingRule.HeardByNone] = IgnoresNodeThatHearsMember,
         [HealingRule.NoMassFailure] = HealsNetworkPartition,
         [HealingRule.NoZoneFailure] = HealsLostZone,
@@ -73,6 +74,20 @@ public sealed class HealingRuleTests
         c.Cluster.Kill(c.Nodes[4]);
         c.Run(HealingCluster.After - 2);
         return c.HasMoved;
+    }
+
+    // The second node knows only that the first is out, and would let it return.
+    private static bool OverwritesSetFromMinority(HealingRule bug)
+    {
+        var c = new HealingCluster(nodes: 6, bug: bug);
+        foreach (var node in c.Nodes.Take(3)) c.KillAndWait(node);
+        Assert.IsType<Stored>(c.Pause(3600));
+        c.Cluster.Partition([.. c.Nodes.Take(2)], c.Up);
+        foreach (var node in c.Nodes.Take(2)) c.Cluster.Start(node);
+        c.Run(10);
+        c.Cluster.Heal();
+        c.Run(5);
+        return !c.Cluster.Machine(c.Nodes[5]).View!.Out.IsOut(c.Nodes[2]);
     }
 
     private static bool IgnoresNodeThatHearsMember(HealingRule bug)

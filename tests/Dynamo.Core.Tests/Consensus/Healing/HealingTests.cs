@@ -48,6 +48,47 @@ public sealed class HealingTests
     }
 
     [Fact]
+    public void Members_that_fail_together_while_returning_go_out_again()
+    {
+        var c = new HealingCluster();
+        var dead = c.Nodes.Skip(3).ToList();
+        dead.ForEach(node => c.KillAndWait(node));
+        c.Cluster.Wire = static (_, _, message) => message is not ConfigurationVote;
+        dead.ForEach(node => c.Cluster.Start(node));
+        c.Store.RunUntil(() => dead.TrueForAll(c.Cluster.Machine(c.Nodes[0]).View!.Out.IsReturning));
+
+        c.KillAndWait(dead);
+
+        Assert.True(dead.TrueForAll(c.Cluster.Machine(c.Nodes[0]).View!.Out.IsOut));
+        c.AssertValues("first");
+    }
+
+    [Fact]
+    public void A_member_that_is_up_but_still_out_lacks_its_data()
+    {
+        var c = new HealingCluster(nodes: 4, after: 60);
+        c.KillAndWait(c.Nodes[3]);
+        c.Run(60);
+        c.Cluster.Start(c.Nodes[3]);
+        c.Run(6);
+
+        Assert.Contains(Survey(c).ObstaclesToData(c.Nodes[3]), static p => p.Kind == SafetyProblemKind.GroupsMissing);
+        Assert.True(c.Cluster.Machine(c.Nodes[0]).View!.Out.IsOut(c.Nodes[3]));
+    }
+
+    [Fact]
+    public void A_partition_far_above_the_mean_size_does_not_fill_a_fallback()
+    {
+        var c = new HealingCluster();
+        c.Store.Put(c.Nodes[0], new string('x', 100_000));
+        c.ReportRoom(static _ => 90_000);
+
+        c.KillAndWait(c.Store.Owners.Max());
+
+        Assert.Matches("healing_blocked: .* 80% of the disk", c.Status);
+    }
+
+    [Fact]
     public void Short_outages_do_not_add_up()
     {
         var c = new HealingCluster();
