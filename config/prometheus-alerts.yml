@@ -12,7 +12,8 @@
 #       tls_config:
 #         ca_file: /etc/prometheus/dynamo-ca.crt
 #
-# docs/operations/alerts.md has a runbook for each rule.
+# docs/operations/alerts.md has a runbook for each rule. Nodes before 0.9.0 report no findings, so the rules for failed
+# storage, failing off-site backups and nodes that do not serve also read a flag.
 groups:
   - name: dynamo
     rules:
@@ -136,7 +137,7 @@ groups:
           runbook: docs/operations/alerts.md#alert-hints-refused
       - alert: DynamoStorageFailed
         expr: >-
-          sum without (check, severity) (dynamo_health_findings{check="storage"}) > 0 or increase(dynamo_storage_failed_transactions_total[5m]) > 0
+          sum without (check, severity) (dynamo_health_findings{check="storage"}) > 0 or dynamo_storage_healthy == 0 or increase(dynamo_storage_failed_transactions_total[5m]) > 0
         for: 1m
         labels:
           severity: critical
@@ -313,7 +314,7 @@ groups:
           runbook: docs/operations/alerts.md#alert-link-behind
       - alert: DynamoNotServing
         expr: >-
-          sum without (check, severity) (dynamo_health_findings{check=~"not_serving|clock",severity="error"}) > 0
+          sum without (check, severity) (dynamo_health_findings{check=~"not_serving|clock",severity="error"}) > 0 or dynamo_serving == 0
         for: 10m
         labels:
           severity: warning
@@ -350,6 +351,7 @@ groups:
       - alert: DynamoOffsiteStale
         expr: >-
           sum without (instance, check, severity) (dynamo_health_findings{check="offsite"}) > 0
+          or max without (instance) (dynamo_offsite_failing) > 0
         for: 5m
         labels:
           severity: critical

@@ -44,7 +44,8 @@ internal sealed class HealthGauge(HealthRegistry components)
         }
         catch (Exception fault) when (fault is not OutOfMemoryException)
         {
-            _samples = [Unknown];
+            // Dropping the known findings would reset their alerts.
+            if (!_samples.Contains(Unknown)) _samples = _samples.Add(Unknown);
         }
     }
 

@@ -157,9 +157,7 @@ public sealed partial class ReplicaTrees(
     {
         _isRebuildQueued = _state == State.Building;
         if (_isRebuildQueued || _view is null) return;
-        var retired = _state == State.Ready ? new Dictionary<int, MerkleTree>(_trees) : null;
-        Drop();
-        _retired = retired;
+        Retire();
         if (_listings.Count == 0) _nextScan = now;
         _state = State.Building;
     }
@@ -181,7 +179,8 @@ public sealed partial class ReplicaTrees(
                 _listings.Enqueue(new Listing(from, get, MayEndEarly(get) ? now + ListingTime : Instant.Never));
                 break;
             case TreeDoubt:
-                Doubt();
+                Retire();
+                _isVerifying = true;
                 break;
         }
     }
@@ -248,6 +247,13 @@ public sealed partial class ReplicaTrees(
         {
             IsUnfilled = _view.Rings is { IsUnfilled: true } || _view.Rings?.Raise?.IsNewOwner(_view, partition) == true,
         };
+    }
+
+    private void Retire()
+    {
+        var retired = _state == State.Ready ? new Dictionary<int, MerkleTree>(_trees) : _retired;
+        Drop();
+        _retired = retired;
     }
 
     // An empty partition needs no build, because all of its hashes are 0.

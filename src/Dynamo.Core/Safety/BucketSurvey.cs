@@ -87,7 +87,7 @@ internal sealed class BucketSurvey(SafetyAssessment assessment, TimeSpan replica
             else _running.Add(nextId(), comparison);
         }
 
-        _awaited = 0;
+        _awaited = _timeouts = 0;
         _round = _running.Count == 0 ? 0 : _round + 1;
         Deadline = now + Pause;
     }

@@ -13,7 +13,7 @@ namespace Dynamo.Core;
 internal sealed class InFlightSafetySurvey(CoordinatingNode node, RequestOrigin origin, SafetyRequest request)
     : InFlightRequest(node, origin, "safety", timeout: null)
 {
-    /// <summary>The bit in the id of a query for groups or hashes that routes the response to the coordinator.</summary>
+    /// <summary>The id bit that routes the response to a query for groups or hashes to the coordinator.</summary>
     public const ulong IdBit = 1UL << 62;
 
     // With this bit too, a voter that is behind reports itself as syncing. Releases up to 0.8.0 ignore it.

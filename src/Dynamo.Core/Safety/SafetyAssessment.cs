@@ -28,6 +28,8 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
     private readonly SharedReplicas _shared = new(
         GroupConfiguration.TargetRingOf(view).Ring, (view.Buckets.NVals | (view.Rings?.NVals ?? default)).Max);
 
+    private bool _isPartial;
+
     /// <summary>The members that have failed to respond to some request of the survey.</summary>
     public SortedSet<NodeId> Unknown { get; } = [];
 
@@ -56,6 +58,7 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
 
     public void AddComparison(TreeComparison comparison)
     {
+        _isPartial |= comparison.IsPartial;
         _differing.UnionWith(comparison.Differing);
         _uncompared.UnionWith(comparison.Unread);
 
@@ -119,6 +122,7 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
         {
             UncheckedFounder = isUnchecked ? founder : default,
             Outages = [.. _outages],
+            IsPartial = _isPartial,
             SoleHolders = [.. _soleHolders.Union(Unknown)],
         };
     }

@@ -37,14 +37,19 @@ internal sealed record SafetyReport(
     /// <summary>The members whose writes to ordinary buckets are not all known to be on another member.</summary>
     public ImmutableArray<NodeId> SoleHolders { get; init; } = [];
 
+    /// <inheritdoc cref="TreeComparison.IsPartial"/>
+    public bool IsPartial { get; init; }
+
     public override bool IsSuccess => true;
 
     public override string Sentence =>
         Problems.IsEmpty ? "Every node has its data." : string.Join(" ", Problems.Select(static p => p.Message));
 
     /// <summary>Returns the reasons why a member may lack data; none if it has its data.</summary>
+    /// <remarks>A startup probe must not wait for Merkle trees, which do not show who is behind either.</remarks>
     public IEnumerable<SafetyProblem> ObstaclesToData(NodeId node) => Problems.Where(problem =>
-        (problem.Node == node && problem.Kind != SafetyProblemKind.NoContacts)
+        (problem.Node == node && problem.Kind is not
+            (SafetyProblemKind.NoContacts or SafetyProblemKind.ReplicasDiffer or SafetyProblemKind.NotCompared))
         || problem.Kind == SafetyProblemKind.Unverified
         || (problem.Kind == SafetyProblemKind.Unresponsive && Unconfirmed.Contains(node)));
 
@@ -62,6 +67,7 @@ internal sealed record SafetyReport(
         {
             SafetyProblemKind.NoRedundancy => !allowDowntime,
             SafetyProblemKind.NoContacts => !allowDowntime && (node.IsNone || problem.Node == node),
+            SafetyProblemKind.ReplicasDiffer or SafetyProblemKind.NotCompared when allowDowntime => false,
             _ => node.IsNone || (problem.Node != node && problem.Blocks?.Contains(node) != false),
         });
         return allowDowntime || !SoleHolders.Contains(node) ? obstacles : obstacles.DefaultIfEmpty(new(

@@ -6,6 +6,7 @@ internal sealed class ShedVotes(ConsensusNode node) : ConsensusTask(node)
     // Reading at once would add to the overload. A journal goes back 15 seconds from the start of the read.
     private static readonly TimeSpan Delay = TimeSpan.FromSeconds(10);
 
+    private readonly LateRead _late = new(node);
     private bool _isOwed;
 
     public void Note()
@@ -20,6 +21,7 @@ internal sealed class ShedVotes(ConsensusNode node) : ConsensusTask(node)
     {
         if (!_isOwed) return;
         _isOwed = false;
+        if (Node.JournalReader.IsReading) _late.Watch();
         var voters = Node.Groups.All.Where(static group => group.IsServing)
             .SelectMany(static group => group.Configuration.Nodes).Distinct();
         foreach (var voter in voters)
@@ -27,4 +29,17 @@ internal sealed class ShedVotes(ConsensusNode node) : ConsensusTask(node)
     }
 
     public override void OnTimer() => CatchUp();
+
+    // A read that has to wait for an earlier one may not go back far enough, so the rows are compared instead.
+    private sealed class LateRead(ConsensusNode node) : ConsensusTask(node)
+    {
+        public void Watch() => WakeBy(Node.Now + TimeSpan.FromSeconds(4));
+
+        public override void OnTimer()
+        {
+            if (!Node.JournalReader.IsReading) return;
+            foreach (var group in Node.Groups.All)
+                if (group.IsServing) group.Comparison.OnJournalGap();
+        }
+    }
 }

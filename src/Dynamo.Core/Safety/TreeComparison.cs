@@ -60,6 +60,9 @@ internal sealed class TreeComparison
     /// <summary>The owners that cannot read the partition.</summary>
     public IEnumerable<NodeId> Failed => OwnersIn(_failed, static _ => true);
 
+    /// <summary>Whether hot keys have kept some leaves from being compared.</summary>
+    public bool IsPartial { get; private set; }
+
     private int Trusted => _compared & ~_suspects;
 
     public TreeGet Query(RequestId id) => new(id, Partition, _nVal, _level, _nodes);
@@ -102,7 +105,7 @@ internal sealed class TreeComparison
             var (parent, child) = Math.DivRem(subtree.Index, MerkleTree.FanOut);
             var offset = (_nodes.IndexOf(parent) * MerkleTree.FanOut) + child;
             foreach (var i in owners) subtree.Add(i, _replies[i]!.Hashes[offset]);
-            if (areLeaves && _samples == MaxSamples) subtree.SkipIfHot();
+            if (areLeaves && _samples == MaxSamples) IsPartial |= subtree.SkipIfHot();
         }
 
         // An owner that is compared with no other is the sole holder of whatever it has.
@@ -153,10 +156,11 @@ internal sealed class TreeComparison
             }
         }
 
-        public void SkipIfHot()
+        public bool SkipIfHot()
         {
             var hot = Enumerable.Range(0, holders.Length).Where(i => _latest[i].Changes >= HotSamples).ToList();
             foreach (var owner in hot) holders[owner] |= hot.Sum(static i => 1 << i);
+            return hot.Count > 1;
         }
     }
 }

@@ -3,10 +3,13 @@ namespace Dynamo.Http;
 /// <summary>The endpoints that report whether nodes have their data, and whether they may be stopped.</summary>
 internal static class SafetyEndpoints
 {
+    private const string PartialCaution =
+        " Hot keys prevented a full comparison, so run 'dynamo repair' before you replace a disk.";
+
     /// <summary>Handles GET /admin/safety, which returns the whole report.</summary>
     public static async Task Report(HttpRequestContext ctx)
     {
-        if (await Survey(ctx).ConfigureAwait(false) is not { } report) return;
+        if (await Survey(ctx, comparesBuckets: true).ConfigureAwait(false) is not { } report) return;
         await HttpResponses.JsonObject(ctx, json =>
         {
             json.WriteBoolean("safe_to_stop", !report.ObstaclesToStop().Any());
@@ -33,7 +36,7 @@ internal static class SafetyEndpoints
     }
 
     /// <summary>Handles GET /admin/has-data: 200, or 503 and the reasons.</summary>
-    public static Task HasData(HttpRequestContext ctx) => Check(ctx, (report, named) =>
+    public static Task HasData(HttpRequestContext ctx) => Check(ctx, comparesBuckets: false, (report, named) =>
     {
         var nodes = named.DefaultIfEmpty(ctx.Node.Self).ToList();
         return (
@@ -47,12 +50,12 @@ internal static class SafetyEndpoints
         bool? allowDowntime = null;
         if (OperationQuery.ParseFlag(ctx.Target, "allow_downtime", ref allowDowntime) is { } error)
             return HttpResponses.Error(ctx, 400, error);
-        return Check(ctx, (report, nodes) => (
+        return Check(ctx, comparesBuckets: allowDowntime != true, (report, nodes) => (
             nodes.Length > 1
                 ? JointStop.Obstacles(report, ctx.Node.View(), nodes, allowDowntime == true)
                 : report.ObstaclesToStop(nodes.FirstOrDefault(), allowDowntime == true),
             $"It is safe to stop {(nodes is [] ? "any one node" : string.Join(", ", nodes))}."
-                + Caution(report.UncheckedFounder, nodes)));
+                + Caution(report.UncheckedFounder, nodes) + (report.IsPartial ? PartialCaution : "")));
 
         static string Caution(NodeId founder, NodeId[] nodes) => !nodes.Contains(founder) ? ""
             : $" {(nodes.Length == 1 ? "It" : founder.Name)} is the only initial member: start it with an empty data "
@@ -89,7 +92,8 @@ internal static class SafetyEndpoints
     }
 
     private static async Task Check(
-        HttpRequestContext ctx, Func<SafetyReport, NodeId[], (IEnumerable<SafetyProblem>, string)> evaluate)
+        HttpRequestContext ctx, bool comparesBuckets,
+        Func<SafetyReport, NodeId[], (IEnumerable<SafetyProblem>, string)> evaluate)
     {
         var nodes = ctx.Target.QueryList("node")
             .Select(static name => NodeId.TryParse(name, out var parsed) ? parsed : default).Distinct().ToArray();
@@ -99,7 +103,7 @@ internal static class SafetyEndpoints
             return;
         }
 
-        if (await Survey(ctx).ConfigureAwait(false) is not { } report) return;
+        if (await Survey(ctx, comparesBuckets).ConfigureAwait(false) is not { } report) return;
         var (obstacles, confirmation) = evaluate(report, nodes);
         var reasons = string.Join('\n', obstacles.Select(static problem => $"{problem.Message} {problem.Remedy}"));
 
@@ -115,10 +119,11 @@ internal static class SafetyEndpoints
     }
 
     // Returns null if an error response has been sent.
-    private static async Task<SafetyReport?> Survey(HttpRequestContext ctx)
+    private static async Task<SafetyReport?> Survey(HttpRequestContext ctx, bool comparesBuckets)
     {
         ctx.Response.Headers.CacheControl = "no-store";
-        var outcome = await ctx.Node.Execute(new SafetyRequest()).ConfigureAwait(false);
+        var request = new SafetyRequest { ComparesBuckets = comparesBuckets };
+        var outcome = await ctx.Node.Execute(request).ConfigureAwait(false);
         if (outcome is not SafetyReport) await HttpResponses.Failure(ctx, outcome).ConfigureAwait(false);
         return outcome as SafetyReport;
     }

@@ -186,7 +186,8 @@ internal sealed class HealthDrill(Simulator simulator, Verdict verdict)
             foreach (var owner in _owners.Where(owner => owner.Disk.IsDamaged || !_keys.TrueForAll(k => Has(owner, k))))
             {
                 var state = owner.Disk.IsDamaged ? "is damaged" : "lacks acknowledged writes";
-                if (!report.ObstaclesToData(owner.Name).Any()) Violate($"{owner.Name} has no finding, but {state}");
+                if (!report.ObstaclesToData(owner.Name).Any() && report.Problems.All(p => p.Node != owner.Name))
+                    Violate($"{owner.Name} has no finding, but {state}");
                 foreach (var other in _owners.Where(n => n != owner && !report.ObstaclesToStop(n.Name).Any()))
                     Violate($"{other.Name} was called safe to stop, although {owner.Name} {state}");
             }

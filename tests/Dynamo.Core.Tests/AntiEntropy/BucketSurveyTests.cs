@@ -49,6 +49,28 @@ public sealed class BucketSurveyTests
         Assert.True(_cluster.Local(_cluster.Nodes[2], Missed).HasSameVersions(_cluster.Local(Holder, Missed)));
     }
 
+    [Theory]
+    [InlineData(100)]
+    [InlineData(2_000)]
+    public void Values_that_expire_earlier_on_one_owner_are_no_obstacle(int count)
+    {
+        _cluster.Clocks[Holder] = TimeSpan.FromSeconds(10);
+        var options = new PutOptions { Ttl = TimeSpan.FromSeconds(20) };
+        for (var i = 0; i < count; i++)
+            _cluster.Execute(_cluster.Nodes[1], new PutRequest(Key.Of("b", $"{i}"), default, new Value(), options));
+        var last = Key.Of("b", $"{count - 1}");
+        _cluster.Run(TimeSpan.FromSeconds(1));
+        Assert.True(_cluster.RunUntil(
+            () => _cluster.Local(Holder, last).NextExpiry != _cluster.Local(_cluster.Nodes[1], last).NextExpiry,
+            TimeSpan.FromMinutes(5)));
+
+        var report = Survey();
+
+        Assert.False(report.IsPartial);
+        Assert.Empty(report.Problems);
+        Assert.Empty(report.ObstaclesToStop(Holder));
+    }
+
     [Fact]
     public void A_node_that_is_down_must_keep_its_disk()
     {
@@ -68,6 +90,7 @@ public sealed class BucketSurveyTests
         var report = Survey();
 
         Assert.Equal(SafetyProblemKind.NotCompared, Assert.Single(report.Problems).Kind);
+        Assert.Empty(report.ObstaclesToData(Holder));
         Assert.All(_cluster.Nodes, node => Assert.NotEmpty(report.ObstaclesToStop(node)));
     }
 
