@@ -35,6 +35,9 @@ public sealed record DynamoActorOptions
 
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 
+    /// <inheritdoc cref="ClusterFormation.MajorityWait"/>
+    internal TimeSpan MajorityWait { get; init; } = ClusterFormation.MajorityWait;
+
     /// <summary>Whether traces include keys as well as buckets; off by default, as keys may be personal data.</summary>
     public bool TraceKeys { get; init; }
 

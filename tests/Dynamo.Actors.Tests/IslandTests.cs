@@ -51,7 +51,8 @@ public sealed class IslandTests
         await Task.WhenAll(cluster.Start(1), cluster.Start(2));
         cluster.Endpoints = stale.SetItem(third, real[third]);
         var system = (await cluster.Start(3)).ActorSystem;
-        time.Skip(ClusterFormation.Patience * 2);
+        await Eventually(() => cluster[1].View.IsReachable(LoopbackCluster.Name(2)));
+        time.Skip(ClusterFormation.MajorityWait / 2);
 
         var receptionist = ActorPath.Parse($"{cluster[3].Address}/system/receptionist");
         var client = system.ActorOf(
@@ -70,6 +71,50 @@ public sealed class IslandTests
         await cluster.Kill(1);
         await cluster.Start(1);
         await UntilOneCluster(cluster, 3);
+    }
+
+    [Fact]
+    public async Task A_majority_forms_an_Akka_cluster_without_a_member_that_is_down_which_joins_it_later()
+    {
+        await using var cluster = LoopbackCluster.Of(3);
+        cluster.Options = static options => options with { MajorityWait = TimeSpan.FromSeconds(1) };
+        await Task.WhenAll(cluster.Start(1), cluster.Start(2));
+        await UntilOneCluster(cluster, 2);
+
+        await cluster.Start(3);
+        await UntilOneCluster(cluster, 3);
+    }
+
+    [Fact]
+    public async Task A_member_with_its_own_Akka_cluster_has_a_finding_until_it_restarts()
+    {
+        await using var cluster = LoopbackCluster.Of(3);
+        var time = new SkippingTime();
+        cluster.Options = options => options with { Time = time, MajorityWait = TimeSpan.FromSeconds(1) };
+        await Task.WhenAll(cluster.Start(1), cluster.Start(2));
+        await UntilOneCluster(cluster, 2);
+        var (hocon, own) = (cluster.Hocon, cluster.Endpoints[LoopbackCluster.Name(3)]);
+        cluster.Hocon = $"akka.cluster.seed-nodes = [\"akka.tcp://{AkkaSettings.SystemName}@{own.Host}:{own.Port}\"]";
+        await cluster.Start(3);
+
+        // The finding is delayed, so the clock runs ten times as fast.
+        await Eventually("the third node reports the split", async () =>
+        {
+            time.Skip(TimeSpan.FromSeconds(1));
+            await Task.Delay(100);
+            return Splits(3).Any();
+        });
+        Assert.StartsWith($"Restart {LoopbackCluster.Name(3)}", Splits(3).Single().Remedy, StringComparison.Ordinal);
+        Assert.Empty(Splits(1).Concat(Splits(2)));
+
+        cluster.Hocon = hocon;
+        await cluster.Kill(3);
+        await cluster.Start(3);
+        await UntilOneCluster(cluster, 3);
+        Assert.Empty(Splits(3));
+
+        IEnumerable<HealthFinding> Splits(int node) =>
+            cluster[node].Telemetry.Health.Read().Where(static finding => finding.Check == "akka_cluster_split");
     }
 
     [Fact]

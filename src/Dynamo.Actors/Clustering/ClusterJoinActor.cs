@@ -10,15 +10,17 @@ namespace Dynamo.Actors;
 /// No request, record or ring membership depends on it. There are no seed nodes: hellos report which Akka cluster each
 /// node is in, and <see cref="ClusterFormation"/> decides. A member of the ring is never downed for being unreachable,
 /// only when its successor appears at another address (at the same address Akka.Cluster does that itself). Disjoint
-/// Akka clusters never merge, so a node stays outside rather than risk forming a second one.
+/// Akka clusters never merge, so a node that misses a member waits for minutes before it forms one.
 /// </remarks>
 internal sealed class ClusterJoinActor : UntypedActor, IWithTimers
 {
     /// <summary>The prefix of the Akka.Cluster role that carries a node's name.</summary>
     public const string RolePrefix = "dynamo-node-";
 
-    /// <summary>The time for which disjoint clusters must persist before they are logged; joining takes time.</summary>
-    private static readonly TimeSpan DisjointLogDelay = TimeSpan.FromSeconds(20);
+    private const string DisjointCheck = "akka_cluster_split";
+
+    /// <summary>The time for which disjoint clusters must persist before they are reported; joining takes time.</summary>
+    private static readonly TimeSpan DisjointReportDelay = TimeSpan.FromSeconds(20);
 
     private static readonly TimeSpan CheckEvery = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan JoinAgainAfter = TimeSpan.FromSeconds(5);
@@ -28,8 +30,8 @@ internal sealed class ClusterJoinActor : UntypedActor, IWithTimers
     private IActorRef _reachability = ActorRefs.Nobody;
     private Instant _nextJoinAt;
     private NodeId _contact;
-    private Instant? _disjointSince;
-    private string _loggedCluster = "";
+    private Instant? _majoritySince, _disjointSince;
+    private volatile HealthFinding? _disjoint;
 
     public ClusterJoinActor(NodeWiring wiring) => _wiring = wiring;
 
@@ -45,6 +47,7 @@ internal sealed class ClusterJoinActor : UntypedActor, IWithTimers
         var wiring = _wiring;
         _reachability = Context.ActorOf(Props.Create(() => new ReachabilityActor(wiring)), "reachability");
         Context.ActorOf(Props.Create(() => new PeerNameLog(wiring)), "names");
+        wiring.Telemetry.Health.Register(DisjointCheck, () => _disjoint is { } finding ? [finding] : []);
         Timers.StartPeriodicTimer(nameof(Tick), Tick.Instance, TimeSpan.FromMilliseconds(100), CheckEvery);
     }
 
@@ -93,7 +96,7 @@ internal sealed class ClusterJoinActor : UntypedActor, IWithTimers
         if (_wiring.View is not { } view) return;
         var peers = Peers(view, clusterId);
         if (clusterId.Length == 0) JoinOrFormCluster(peers, view);
-        else LogDisjointClusters(peers, clusterId);
+        ReportDisjointClusters(peers, clusterId);
         DownFormerMembers(view);
     }
 
@@ -158,7 +161,9 @@ internal sealed class ClusterJoinActor : UntypedActor, IWithTimers
         if (_cluster.IsTerminated) return;
         // A node that is configured as its only seed forms its own cluster, and another join would race with that.
         if (_cluster.Settings.SeedNodes is [var seed] && seed == _cluster.SelfAddress) return;
-        var (step, contact) = ClusterFormation.DecideUnanimously(_wiring.Self, peers, RoleOf(view));
+        _majoritySince = ClusterFormation.HasMajority(peers) ? _majoritySince ?? now : null;
+        var (step, contact) = ClusterFormation.DecideByMajority(
+            _wiring.Self, peers, now - (_majoritySince ?? now), _wiring.Options.MajorityWait, RoleOf(view));
         // After an attempt to join, this could overwrite the members that Akka has reported to the receptionist.
         if (_nextJoinAt == default) OfferContacts(view);
         if (step == ClusterFormation.Step.Wait || (contact == _contact && now < _nextJoinAt)) return;
@@ -169,18 +174,26 @@ internal sealed class ClusterJoinActor : UntypedActor, IWithTimers
             : Address.Parse(_hellos[contact].Address));
     }
 
-    private void LogDisjointClusters(List<ClusterFormation.Peer> peers, string clusterId)
+    private void ReportDisjointClusters(List<ClusterFormation.Peer> peers, string clusterId)
     {
-        var other = peers.Find(p => p.Reachable && p.Island.Length > 0 && p.Island != clusterId).Island ?? "";
-        var now = _wiring.Clock.Now;
-        _disjointSince = other.Length == 0 ? null : _disjointSince ?? now;
-        if (now - (_disjointSince ?? now) < DisjointLogDelay || _loggedCluster == other) return;
-        _loggedCluster = other;
+        if (clusterId.Length == 0 || ClusterFormation.InLargerCluster(clusterId, peers) is not { } other)
+        {
+            _disjointSince = null;
+            _disjoint = null;
+            return;
+        }
+
+        var (self, now) = (_wiring.Self, _wiring.Clock.Now);
+        _disjointSince ??= now;
+        if (_disjoint is not null || now - _disjointSince.Value < DisjointReportDelay) return;
+        var finding = new HealthFinding(
+            HealthSeverity.Warning, DisjointCheck, self.Name,
+            $"{self} is in another Akka cluster than {other.Node}, so only direct probes detect failures between them.",
+            $"Restart {self}, which then joins the larger cluster.");
+        _disjoint = finding;
         _wiring.Log(
-            EventLevel.Info, EventNames.IslandDetected, "dynamo.islands",
-            $"There are two disjoint Akka clusters, {clusterId} here and {other}. "
-                + "Nodes keep serving, and detect failures across them with direct probes.",
-            ("here", clusterId), ("other", other));
+            EventLevel.Info, EventNames.IslandDetected, "dynamo.islands", finding.ToString(),
+            ("here", clusterId), ("other", other.Island));
     }
 
     private sealed class Tick : INoSerializationVerificationNeeded

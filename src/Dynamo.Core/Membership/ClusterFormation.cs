@@ -10,8 +10,11 @@ namespace Dynamo.Core;
 public static class ClusterFormation
 {
     /// <summary>The time for which nodes up to 0.7.0 wait for unreachable peers before they form a cluster.</summary>
-    /// <remarks>Later ones wait indefinitely, because two disjoint Akka clusters never merge.</remarks>
+    /// <remarks>Later ones wait much longer, and need a majority, because disjoint Akka clusters never merge.</remarks>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+
+    /// <summary>The time for which a majority waits for the other members. It outlasts common DNS caches.</summary>
+    internal static readonly TimeSpan MajorityWait = TimeSpan.FromMinutes(5);
 
     /// <summary>The action that a node takes next.</summary>
     public enum Step
@@ -49,11 +52,33 @@ public static class ClusterFormation
         Member,
     }
 
-    /// <summary>Returns the next action of a node that forms a cluster only if it reaches every member.</summary>
-    /// <remarks>A majority is not enough: it may have restarted while an unreachable member kept the cluster.</remarks>
-    internal static (Step Step, NodeId Contact) DecideUnanimously(
-        NodeId self, IReadOnlyCollection<Peer> peers, Belonging belonging) =>
-        Decide(self, peers, TimeSpan.Zero, belonging);
+    /// <summary>Returns whether a node and the peers that it reaches are a majority of the members.</summary>
+    internal static bool HasMajority(IReadOnlyCollection<Peer> peers) =>
+        2 * (peers.Count(static p => p.Reachable) + 1) > peers.Count + 1;
+
+    /// <summary>Returns the next action of a node that forms a cluster with all members, or late with most.</summary>
+    /// <remarks>A majority must wait, because it may have restarted while an unreachable member kept the cluster.</remarks>
+    /// <param name="self">This node.</param>
+    /// <param name="peers">Every other member of the ring.</param>
+    /// <param name="withMajority">The time for which the node has had a majority without interruption.</param>
+    /// <param name="majorityWait">Usually <see cref="MajorityWait"/>.</param>
+    /// <param name="belonging">The node's status in the ring that it knows.</param>
+    internal static (Step Step, NodeId Contact) DecideByMajority(
+        NodeId self, IReadOnlyCollection<Peer> peers, TimeSpan withMajority, TimeSpan majorityWait, Belonging belonging)
+    {
+        // Two nodes that reach the same peers, but not each other, must not form clusters at the same time.
+        var turn = majorityWait + (majorityWait / 30 * peers.Count(p => p.Node.CompareTo(self) < 0));
+        return Decide(self, peers, HasMajority(peers) && withMajority >= turn ? Patience : TimeSpan.Zero, belonging);
+    }
+
+    /// <summary>Returns a reachable peer in the largest Akka cluster, or none if that cluster is this node's.</summary>
+    /// <remarks>A restart would move the node to that cluster.</remarks>
+    internal static Peer? InLargerCluster(string island, IReadOnlyCollection<Peer> peers)
+    {
+        var reachable = peers.Where(static p => p.Reachable).ToList();
+        var largest = Largest(reachable.Select(static p => p.Island).Append(island));
+        return largest == island ? null : reachable.Find(p => p.Island == largest);
+    }
 
     /// <summary>Returns the next action of a node that is in no Akka cluster.</summary>
     /// <param name="self">This node.</param>

@@ -31,6 +31,36 @@ public sealed class ClusterFormationTests
     }
 
     [Theory]
+    [InlineData("n1", "n2 n3", 0, Step.Found)]
+    [InlineData("n1", "n2 n3!", 299, Step.Wait)]
+    [InlineData("n1", "n2 n3!", 300, Step.Found)]
+    [InlineData("n2", "n1 n3!", 3600, Step.Wait)]
+    [InlineData("n2", "n1! n3", 300, Step.Wait)]
+    [InlineData("n2", "n1! n3", 310, Step.Found)]
+    [InlineData("n1", "n2! n3!", 3600, Step.Wait)]
+    [InlineData("n1", "n2 n3! n4!", 3600, Step.Wait)]
+    [InlineData("n1", "n2:a n3!", 3600, Step.Join)]
+    public void Only_a_majority_forms_an_Akka_cluster_without_a_member_and_only_after_minutes(
+        string self, string peers, int seconds, Step step)
+    {
+        var decided = ClusterFormation.DecideByMajority(
+            new NodeId(self), Peers(peers), TimeSpan.FromSeconds(seconds), ClusterFormation.MajorityWait,
+            Belonging.Member);
+        Assert.Equal(step, decided.Step);
+    }
+
+    [Theory]
+    [InlineData("a", "n2:a n3", null)]
+    [InlineData("a", "n2:a n3:b", null)]
+    [InlineData("a", "n2:b n3:b", "n2")]
+    [InlineData("a", "n2:b! n3:b!", null)]
+    [InlineData("a", "n2:b", null)]
+    [InlineData("b", "n2:a", "n2")]
+    public void Only_the_nodes_outside_the_largest_Akka_cluster_report_a_split(
+        string akkaCluster, string peers, string? other) =>
+        Assert.Equal(other, ClusterFormation.InLargerCluster(akkaCluster, Peers(peers))?.Node.Name);
+
+    [Theory]
     [InlineData("n2 n3", false, Step.Wait)]
     [InlineData("n2 n3", true, Step.Wait)]
     [InlineData("n2:a n3", false, Step.Join)]
