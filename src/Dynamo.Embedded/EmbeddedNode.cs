@@ -67,7 +67,7 @@ internal sealed class EmbeddedNode : IDisposable
         if (StoreInfo.Of(store).Id is null)
             store.Enqueue([StoreInfo.Assign(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)), 0)], static _ => { });
         var entropy = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8));
-        var settings = options.Settings with { FinalizesUpgrades = true };
+        var settings = DynamoDb.StoredVectors.AddTo(options.Settings) with { FinalizesUpgrades = true };
         _node = new DynamoNode(self, founding, ContextCodec.For(founding), store, settings, entropy, _backup)
         {
             MonotonicTime = static () => TimeProvider.System.GetElapsedTime(0),

@@ -282,7 +282,11 @@ public sealed class HostedNode : IAsyncDisposable
     {
         _system = _config.Akka.CreateSystem(_config.Hocon);
         if (_log is { } log) _system.EventStream.Subscribe(_system.ActorOf(Props.Create(() => new LogForwarder(log)), "dynamo-log"), typeof(LogEvent));
-        var options = _config.Node with { Listener = (Mail.OnMessage, Mail.OnObserved) };
+        var options = _config.Node with
+        {
+            Listener = (Mail.OnMessage, Mail.OnObserved),
+            Settings = StoredVectors.AddTo(_config.Node.Settings),
+        };
         var started = await DynamoSystem.StartAsync(_system, options, _storage.Engine, _restoreSource).ConfigureAwait(false);
         if (_restoreSource is not null) _ = started.Restored.ContinueWith(_ => DiscardRestoreSource(), TaskScheduler.Default);
         return started;

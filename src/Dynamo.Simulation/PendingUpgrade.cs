@@ -27,16 +27,22 @@ internal sealed class PendingUpgrade(Simulator simulator)
 
     /// <summary>Schedules requests, the first of them within <paramref name="limit"/>, until one succeeds.</summary>
     public void Schedule(TimeSpan limit, Prng random) => simulator.After(
-        random.Below((int)limit.TotalMicroseconds), () =>
+        random.Below((int)limit.TotalMicroseconds),
+        () => Request(simulator.Nodes[random.Below(simulator.Nodes.Count)], _ =>
         {
-            _isRequested = true;
-            var node = simulator.Nodes[random.Below(simulator.Nodes.Count)];
-            simulator.Request(node, new FinalizeRequest(FormatLevel.Newest), outcome =>
-            {
-                IsFinalized = outcome is Finalized;
-                if (!IsFinalized) Schedule(TimeSpan.FromSeconds(10), random);
-            });
+            if (!IsFinalized) Schedule(TimeSpan.FromSeconds(10), random);
+        }));
+
+    /// <summary>Requests the finalization at a node.</summary>
+    public void Request(SimulatedNode node, Action<Outcome?> done)
+    {
+        _isRequested = true;
+        simulator.Request(node, new FinalizeRequest(FormatLevel.Newest), outcome =>
+        {
+            IsFinalized |= outcome is Finalized;
+            done(outcome);
         });
+    }
 
     /// <exception cref="InvalidOperationException">The previous release would not understand the effect.</exception>
     public void Check(SimulatedNode node, Effect effect)

@@ -102,7 +102,7 @@ internal sealed class EventWatch(string node, Action<NodeEvent> log, TimeProvide
                 Count(EventNames.HintsRefused, refused.Owner.Name);
                 break;
             case Observation.VectorCacheFull full:
-                Count(EventNames.VectorCacheFull, BucketScope.NameOf(full.Bucket));
+                Count(EventNames.VectorCacheFull, $"{BucketScope.NameOf(full.Bucket)} {full.Index}");
                 break;
             case Observation.ManySiblings many:
                 Count(EventNames.ManySiblings, TypedBucket.Show(many.Key.Bucket));
@@ -212,9 +212,10 @@ internal sealed class EventWatch(string node, Action<NodeEvent> log, TimeProvide
                 ("node", node), ("partition", subject), ("times", times)),
             EventNames.IndexMended => new NodeEvent(EventLevel.Warning, name, "dynamo.store",
                 $"The index was inconsistent with records of bucket {subject} and has been repaired.", ("node", node), ("bucket", subject), ("times", times)),
-            EventNames.VectorCacheFull => new NodeEvent(EventLevel.Warning, name, "dynamo.store",
+            EventNames.VectorCacheFull when subject.Split(' ') is [var id, var index] => new NodeEvent(
+                EventLevel.Warning, name, "dynamo.store",
                 "Vector searches are slow, because an index does not fit in memory. Raise dynamo.storage.vector-cache.",
-                ("node", node), ("table_id", subject), ("times", times)),
+                ("node", node), ("table_id", id), ("index", index), ("times", times)),
             EventNames.ManySiblings => new NodeEvent(EventLevel.Warning, name, "dynamo.requests",
                 $"Keys of bucket {subject} have too many siblings: an application writes without reading first.",
                 ("node", node), ("bucket", subject), ("times", times)),

@@ -31,6 +31,7 @@ public sealed class NodeTelemetry : IDisposable
     private readonly TrafficHistory _traffic;
     private readonly TransferMeter _transfers;
     private readonly DynamoDbCalls _dynamoDbCalls;
+    private readonly VectorHealth _vectors;
     private readonly ConcurrentDictionary<string, CertificateExpiry> _certificates = new();
     private volatile ClusterView? _view;
     private volatile int _requestsInFlight;
@@ -54,6 +55,8 @@ public sealed class NodeTelemetry : IDisposable
         Tables = new TableDirectory(options.Time, _dynamoDbCalls);
         Audit = new AuditLog(Node, options.Time, Say);
         Health = new HealthRegistry(Node);
+        _vectors = new VectorHealth(Node, options.Time);
+        Health.Register("vectors", _vectors.Findings);
         HealthGauge = new HealthGauge(Health);
         Top = new TopRecorder(Node, options.Time);
         TopCollector = new TopCollector(self, Top, (to, message) => SendToPeer(to, message));
@@ -138,6 +141,7 @@ public sealed class NodeTelemetry : IDisposable
 
         lock (_lock) _counters.Count(observation);
         if (observation is Observation.RequestEnded ended) NodeMeter.RecordRequest(this, ended);
+        else _vectors.On(observation);
         _traces.Observe(observation);
         if (_options.Log is null || !EventWatch.MayLog(observation)) return;
         lock (_eventsLock) _events.On(observation);

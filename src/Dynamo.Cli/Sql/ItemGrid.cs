@@ -4,11 +4,14 @@ using Dynamo.Core;
 namespace Dynamo.Cli.Sql;
 
 /// <summary>Prints items with a column for each attribute, and their values as PartiQL literals.</summary>
-/// <remarks>Unlike a table with borders, it never wraps or cuts a value, however many columns there are.</remarks>
+/// <remarks>Unlike a table with borders, it never wraps a value or cuts a string, however many columns there are.</remarks>
 internal static class ItemGrid
 {
     // A longer value shifts the rest of its own row, instead of widening all rows.
     private const int MaxPaddedWidth = 48;
+
+    // An embedding would fill the screen.
+    private const int MaxListLength = 20, ShownOfLongList = 3;
 
     /// <summary>Prints a header and items in DynamoDB JSON, with the key attributes first.</summary>
     public static void Write(TextWriter output, IReadOnlyList<JsonElement> items, IEnumerable<string> keys)
@@ -41,6 +44,8 @@ internal static class ItemGrid
         "B" => $"base64:{contents}",
         "BOOL" => contents.GetRawText(),
         "NULL" => "null",
+        "L" when contents.GetArrayLength() is > MaxListLength and var length =>
+            $"[{Join(contents.EnumerateArray().Take(ShownOfLongList).Select(Literal))}, ... {length - ShownOfLongList} more]",
         "L" => $"[{Join(contents.EnumerateArray().Select(Literal))}]",
         "M" => $"{{{Join(contents.EnumerateObject().Select(static it => $"{Quote(it.Name)}: {Literal(it.Value)}"))}}}",
         _ => $"<<{Join(contents.EnumerateArray().Select(element => Literal(type[..1], element)))}>>",

@@ -18,6 +18,9 @@ public sealed record NodeSettings
     /// <summary>The memory for the terms of vector indexes in bytes, or null to leave it to the host.</summary>
     internal long? VectorCacheBytes { get; init; }
 
+    /// <summary>The table layer's decoder of items. Without it, a voter leaves their ranking to the coordinator.</summary>
+    internal VectorReader? VectorReader { get; init; }
+
     /// <summary>The most terms of a vector index that are read from the store at once.</summary>
     internal int VectorPageRows { get; init; } = 2048;
 

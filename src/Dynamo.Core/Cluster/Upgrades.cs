@@ -20,6 +20,7 @@ internal static class Upgrades
         (11, "S3 prefixes that start with a slash"),
         (11, "Merging the table definitions of a returned data directory"),
         (11, "Stream triggers"),
+        (11, "Exact ranking in vector searches, and conditions other than equalities"),
         (11, "Less polling by global tables"),
         (11, "A fallback to one replica that does not repeat the .NET client's put"),
     ];

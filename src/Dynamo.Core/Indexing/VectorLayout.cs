@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.InteropServices;
 
 namespace Dynamo.Core;
 
@@ -13,7 +14,7 @@ internal enum VectorMetric
 /// <summary>The format of the terms of a vector index. See docs/design/vector-search.md.</summary>
 /// <remarks>
 /// <code>
-///   term:  index id (4 bytes) | hash of the partition value (8) | hash of each filter value (8) | code
+///   term:  index id (4 bytes) | hash of the partition value (8) | each filter value (8) | code
 ///   code:  the float32 components, or the result of VectorQuantizer
 /// </code>
 /// </remarks>
@@ -34,8 +35,9 @@ internal readonly record struct VectorLayout(int Dimensions, VectorMetric Metric
 
     public int TermBytes => CodeOffset + (IsExact ? Dimensions * sizeof(float) : VectorQuantizer.CodeBytes(Dimensions));
 
-    public static ulong FilterOf(ReadOnlySpan<byte> term, int filter) =>
-        BinaryPrimitives.ReadUInt64LittleEndian(term[FilterOffset(filter)..]);
+    /// <summary>Returns the filter values of a term; see <see cref="VectorFilter"/>.</summary>
+    public static ReadOnlySpan<ulong> FiltersOf(ReadOnlySpan<byte> term, int filters) =>
+        MemoryMarshal.Cast<byte, ulong>(term[VectorPrefix.Bytes..FilterOffset(filters)]);
 
     /// <summary>Returns the term of a vector whose components are all finite.</summary>
     public byte[] Encode(VectorPrefix prefix, ReadOnlySpan<ulong> filters, ReadOnlySpan<float> vector)

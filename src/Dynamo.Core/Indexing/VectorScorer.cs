@@ -12,11 +12,14 @@ internal sealed class VectorScorer
     // The four products of one word then fit in 16 bits.
     private const int MaxWeight = short.MaxValue / (LevelsPerWord * MaxLevel);
 
+    // The length of a code's error relative to its vector, and the standard deviations that a bound allows for.
+    private const double CodeError = 0.11, Deviations = 3.5;
+
     private readonly VectorQuery _query;
     private readonly VectorLayout _layout;
     private readonly double[] _rotated = [];
     private readonly short[] _weights = [];
-    private readonly double _unit, _offset;
+    private readonly double _unit, _offset, _squaredNorm, _angleError, _roundingError;
 
     public VectorScorer(VectorQuery query)
     {
@@ -25,13 +28,19 @@ internal sealed class VectorScorer
         if (_layout.IsExact) return;
 
         _rotated = new double[Padded(_layout.Dimensions)];
-        Rotate(query.Vector.AsSpan(), query.Metric, _rotated);
+        _squaredNorm = Rotate(query.Vector.AsSpan(), query.Metric, _rotated);
         _unit = _rotated.Max(Math.Abs) / MaxWeight;
         _weights = Array.ConvertAll(_rotated, component => (short)(_unit > 0 ? Math.Round(component / _unit) : 0));
         _offset = Middle * _weights.Sum(static weight => weight);
+        _angleError = Deviations * CodeError / Math.Sqrt(_rotated.Length - 1);
+        _roundingError = Deviations * _unit / Math.Sqrt(12);
+        MaxErrorPerNorm = (_angleError * Math.Sqrt(_squaredNorm)) + _roundingError;
     }
 
     public ReadOnlySpan<double> Rotated => _rotated;
+
+    /// <summary>The bound on the error of a code's dot product at any angle, for a vector of length 1.</summary>
+    public double MaxErrorPerNorm { get; }
 
     /// <summary>Returns the exact distance of a vector. In double precision, no sum can overflow.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
@@ -57,12 +66,49 @@ internal sealed class VectorScorer
     }
 
     /// <summary>Returns a number that orders terms by their approximate distance.</summary>
-    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public double Estimate(ReadOnlySpan<byte> term)
     {
         var code = term[_layout.CodeOffset..];
-        if (_layout.IsExact) return DistanceOf(MemoryMarshal.Cast<byte, float>(code));
+        return _layout.IsExact
+            ? DistanceOf(MemoryMarshal.Cast<byte, float>(code))
+            : FromDotProduct(DotProductOf(code), SquaredNormOf(code));
+    }
 
+    /// <summary>Returns the range in which the <see cref="Estimate"/> of a quantized term would be without error.</summary>
+    /// <remarks>
+    /// The error of a code is orthogonal to its vector, and the rotation gives it a random direction. Its product with
+    /// the query is therefore nearly normal, and shrinks with the sine of their angle.
+    /// Source: Gao and Long, RaBitQ (SIGMOD 2024), section 3.2.
+    /// </remarks>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public (double Low, double High) Bounds(ReadOnlySpan<byte> term)
+    {
+        var code = term[_layout.CodeOffset..];
+        var (dot, squaredNorm) = (DotProductOf(code), SquaredNormOf(code));
+        var (norm, norms) = (Math.Sqrt(squaredNorm), Math.Sqrt(squaredNorm * _squaredNorm));
+
+        // The angle is itself an estimate. This is the largest sine that can explain it, times both lengths.
+        var slack = _angleError * norms;
+        var across = slack + Math.Sqrt((slack * slack) + Math.Max(0, (norms * norms) - (dot * dot)));
+        var error = (_angleError * Math.Min(across, norms)) + (_roundingError * norm);
+        return (FromDotProduct(dot + error, squaredNorm), FromDotProduct(dot - error, squaredNorm));
+    }
+
+    /// <summary>Converts an <see cref="Estimate"/> to the unit of <see cref="DistanceOf"/>.</summary>
+    public double ToDistance(double estimate) => _layout.IsExact ? estimate : _layout.Metric switch
+    {
+        VectorMetric.Cosine => Math.Clamp(1 + estimate, 0, 2),
+        VectorMetric.Euclidean => Math.Sqrt(Math.Max(0, estimate + _squaredNorm)),
+        _ => estimate,
+    };
+
+    /// <summary>Returns the estimate for a vector with a certain dot product with <see cref="Rotated"/>.</summary>
+    public double FromDotProduct(double dot, double squaredNorm) =>
+        _layout.Metric == VectorMetric.Euclidean ? squaredNorm - (2 * dot) : -dot;
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private double DotProductOf(ReadOnlySpan<byte> code)
+    {
         var words = MemoryMarshal.Cast<byte, Vector128<short>>(code[HeaderBytes..]);
         var weights = MemoryMarshal.Cast<short, Vector128<short>>(_weights.AsSpan());
         var (mask, sums) = (Vector128.Create((short)MaxLevel), Vector128<int>.Zero);
@@ -75,10 +121,6 @@ internal sealed class VectorScorer
             sums += Vector128.WidenLower(products) + Vector128.WidenUpper(products);
         }
 
-        return FromDotProduct((Vector128.Sum(sums) - _offset) * _unit * ScaleOf(code), SquaredNormOf(code));
+        return (Vector128.Sum(sums) - _offset) * _unit * ScaleOf(code);
     }
-
-    /// <summary>Returns the estimate for a vector with a certain dot product with <see cref="Rotated"/>.</summary>
-    public double FromDotProduct(double dot, double squaredNorm) =>
-        _layout.Metric == VectorMetric.Euclidean ? squaredNorm - (2 * dot) : -dot;
 }

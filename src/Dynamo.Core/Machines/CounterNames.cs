@@ -108,6 +108,8 @@ public static class CounterNames
     internal const string WatchEvents = "watch_events_total";
     internal const string WatchResets = "watch_resets_total";
     internal const string WatchRejected = "watch_rejected_total";
+    internal const string VectorStoreScans = "vector_store_scans_total";
+    internal const string VectorSearchesLimited = "vector_searches_limited_total";
 
     /// <summary>Returns the help text of a counter, for /metrics.</summary>
     public static string Describe(string name) => name switch
@@ -147,6 +149,8 @@ public static class CounterNames
         WatchChanges => "Changed keys appended to this node's change logs.",
         WatchEvents => "Changed keys sent to watchers.",
         WatchResets => "Resets sent to watchers because changes may have been lost.",
+        VectorStoreScans => "Vector searches that read the store, because their index does not fit in memory.",
+        VectorSearchesLimited => "Vector searches that reached the limit on the items that they rank exactly.",
         WatchRejected => "Watch requests rejected because the limit on watchers was reached.",
         _ => "A counter of this node.",
     };

@@ -36,6 +36,7 @@ public sealed class NodeCounters
         CounterNames.KeysRepaired, CounterNames.Fenced, CounterNames.Suspicions, CounterNames.ManySiblings,
         CounterNames.RecordsMended, CounterNames.IndexMended,
         CounterNames.WatchChanges, CounterNames.WatchEvents, CounterNames.WatchResets, CounterNames.WatchRejected,
+        CounterNames.VectorStoreScans, CounterNames.VectorSearchesLimited,
     ];
 
     /// <summary>Returns the current value of every counter.</summary>
@@ -152,6 +153,8 @@ public sealed class NodeCounters
         Observation.HintStored => CounterNames.HintsStored,
         Observation.HintDelivered => CounterNames.HintsDelivered,
         Observation.HintRefused => CounterNames.HintsRefused,
+        Observation.VectorCacheFull => CounterNames.VectorStoreScans,
+        Observation.VectorSearchLimited => CounterNames.VectorSearchesLimited,
         Observation.CorruptRecord => CounterNames.CorruptRecords,
         Observation.StoreFailed => CounterNames.StoreFailures,
         Observation.InputRefused => CounterNames.InputsRefused,

@@ -165,7 +165,11 @@ public abstract partial record Observation
     internal sealed record TableGroupForced : Observation;
 
     /// <summary>A vector search reads the store, because its range does not fit in the cache.</summary>
-    internal sealed record VectorCacheFull(string Bucket) : Observation;
+    /// <remarks>Only an exact search names its table and index.</remarks>
+    internal sealed record VectorCacheFull(string Bucket, string? Index) : Observation;
+
+    /// <summary>A vector search has read as many items as it may, so it can miss nearer ones.</summary>
+    internal sealed record VectorSearchLimited(string Index) : Observation;
 }
 
 /// <summary>The stage at which load is shed.</summary>

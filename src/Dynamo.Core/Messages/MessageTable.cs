@@ -56,6 +56,8 @@ internal static class MessageTable
         TermsReply => new(Tag.TermsReply, TermsGet.Level, To.Consensus, Request),
         OccupancyGet => new(Tag.OccupancyGet, TermsGet.Level, To.Consensus, Request),
         OccupancyReply => new(Tag.OccupancyReply, TermsGet.Level, To.Consensus, Request),
+        VectorsGet { Query.Exact: not null } => new(Tag.VectorsGet, ExactSearch.Level, To.Consensus, Request),
+        VectorsReply { Work: not null } => new(Tag.VectorsReply, ExactSearch.Level, To.Consensus, Request),
         VectorsGet => new(Tag.VectorsGet, VectorLayout.Level, To.Consensus, Request),
         VectorsReply => new(Tag.VectorsReply, VectorLayout.Level, To.Consensus, Request),
         FindCandidates or FindEmptyPartitions or FindNearest or VectorStep => new(NodeLocal, 0, To.Consensus),

@@ -6,9 +6,10 @@ namespace Dynamo.Core;
 internal sealed record NearestRequest(VectorQuery Query, TimeSpan Timeout) : ClientRequest;
 
 /// <summary>The response to a <see cref="NearestRequest"/>.</summary>
-/// <param name="Candidates">The candidates, nearest first. They are fewer than the limit only if none is left.</param>
+/// <param name="Candidates">The candidates, nearest first. If fewer than the limit, no other is left or known.</param>
 /// <param name="Scanned">The most terms that any node has scanned.</param>
-internal sealed record Nearest(ImmutableArray<VectorCandidate> Candidates, int Scanned) : Outcome
+/// <param name="Work">The most items that any node has read, and whether any has reached the limit.</param>
+internal sealed record Nearest(ImmutableArray<VectorCandidate> Candidates, int Scanned, SearchWork Work) : Outcome
 {
     public override bool IsSuccess => true;
 

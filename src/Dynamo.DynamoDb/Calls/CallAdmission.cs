@@ -60,9 +60,9 @@ internal sealed class CallAdmission(TableAdmission admission, ItemSizes sizes, C
     }
 
     /// <summary>Works like <see cref="OnPageRead"/> for a vector search.</summary>
-    public void OnSearched(int reads, long termBytes)
+    public void OnSearched(int reads, int ranked, long termBytes)
     {
-        if (_tickets is [var ticket]) ticket.PageCost = CallCost.OfSearch(reads, termBytes);
+        if (_tickets is [var ticket]) ticket.PageCost = CallCost.OfSearch(reads, ranked, termBytes);
     }
 
     /// <summary>Releases the call's turns once its operation has ended, and returns its result.</summary>

@@ -25,6 +25,7 @@ internal static class CallCost
         (int)Math.Min(MaxOfPage, 1 + Math.Max(items / ItemsPerUnit, bytes / BytesPerUnit));
 
     /// <summary>Returns the cost of a search. Its reads share messages, so each counts as half a request.</summary>
-    public static int OfSearch(int reads, long termBytes) =>
-        (int)Math.Min(MaxOfPage, 1 + (reads / 2) + (termBytes / TermBytesPerUnit));
+    /// <remarks>The items that voters have ranked cost as much as those of a page.</remarks>
+    public static int OfSearch(int reads, int ranked, long termBytes) =>
+        (int)Math.Min(MaxOfPage, 1 + (reads / 2) + (ranked / ItemsPerUnit) + (termBytes / TermBytesPerUnit));
 }

@@ -109,6 +109,7 @@ internal sealed partial class Catalog
     public async Task<bool> TryCreate(TableDefinition table)
     {
         VectorDefinition.CheckLevel(table, _node.View()?.FormatLevel);
+        table = VectorDefinition.AtLevel(table, _node.View()?.FormatLevel);
         table = table with { IndexedIn = await Losses.TryGetGeneration().ConfigureAwait(false) };
         while (!await TryWrite(TableType.CatalogKey(table.Name), null, TableCodec.Encode(table)).ConfigureAwait(false))
         {

@@ -173,6 +173,7 @@ internal static class TableCodec
         WriteOptional(json, "build", index.Build);
         WriteOptional(json, "initial_kind", index.InitialKind);
         WriteOptional(json, "vector", index.Vector);
+        if (index.HasNumberTerms) json.WriteBoolean("number_terms", true);
     }
 
     private static IndexDefinition ReadIndex(JsonElement json) => new(
@@ -184,6 +185,7 @@ internal static class TableCodec
         Vector = ReadOptional<VectorDefinition>(json, "vector") is not { } vector ? null
             : vector.Dimensions is > 0 and <= VectorLayout.MaxDimensions && Enum.IsDefined(vector.Metric) ? vector
             : throw new FormatException("A vector index is invalid."),
+        HasNumberTerms = ReadOptional<bool>(json, "number_terms"),
         IsBackfilling = json.GetProperty("backfilling").GetBoolean(),
         Projection = (ProjectionType)json.GetProperty("projection").GetInt32(),
         NonKeyAttributes = [.. json.GetProperty("non_key_attributes").EnumerateArray().Select(Text)],

@@ -36,6 +36,8 @@ internal sealed class Junction(ImmutableArray<Condition> parts, bool isOr) : Con
 /// <summary>The operator NOT.</summary>
 internal sealed class Negation(Condition condition) : Condition
 {
+    public Condition Negated => condition;
+
     public override IEnumerable<string> Attributes => condition.Attributes;
 
     public override bool Matches(Item? item, Deadline deadline = default) => !condition.Matches(item, deadline);

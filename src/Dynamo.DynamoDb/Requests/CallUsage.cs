@@ -9,6 +9,7 @@ internal sealed class CallUsage
     private List<string>? _throttled;
     private string? _index;
     private int _scanned, _returned;
+    private bool _isSearch;
 
     /// <summary>Notes an item's partition key. Call it before admission, so that a throttled key is known.</summary>
     public void OnKey(TableDefinition table, Key key) =>
@@ -23,7 +24,15 @@ internal sealed class CallUsage
         _keys.Add((table.Name, string.Join(", ", values)));
     }
 
-    public void OnScanned() => _scanned++;
+    /// <summary>Notes the target of a vector search, and the value of its <c>HASH</c> attribute.</summary>
+    public void OnSearch(TableDefinition table, IndexDefinition index, AttributeValue? partition)
+    {
+        _index = index.Name;
+        _isSearch = true;
+        if (partition is { } value) _keys.Add((table.Name, TextOf(value.Type, value.Bytes.Span)));
+    }
+
+    public void OnScanned(int items = 1) => _scanned += items;
 
     public void OnReturned() => _returned++;
 
@@ -45,8 +54,11 @@ internal sealed class CallUsage
         void RecordOn(string table)
         {
             var label = new LoadLabel(table, origin.Caller, operation);
-            if (!top.Count(label, micros, _scanned, IsThrottled(table)) && _scanned == _returned) return;
-            top.Add(label, new TopRequest(label.Kind, WithIndex(table), origin.Caller, operation, error?.Code ?? "ok")
+
+            // A vector search cannot avoid comparing the vectors that it does not return.
+            var isWasteful = !_isSearch && _scanned != _returned;
+            if (!top.Count(label, micros, _scanned, IsThrottled(table)) && !isWasteful) return;
+            var row = new TopRequest(label.Kind, WithIndex(table), origin.Caller, operation, error?.Code ?? "ok")
             {
                 Key = _keys is [var only] ? only.Key : "",
 
@@ -59,7 +71,8 @@ internal sealed class CallUsage
                 Micros = micros,
                 Address = origin.Address,
                 RequestId = origin.RequestId,
-            });
+            };
+            top.Add(label, row, isWasteful);
         }
     }
 

@@ -31,7 +31,7 @@ internal static class VectorOperations
             throw ApiException.Validation(
                 $"Input search vector dimension {vector.Length} does not match vector index dimension {dimensions}");
 
-        var search = new VectorSearch(call, table, index, expressions.Condition, vector, count);
+        var search = new VectorSearch(call, table, index, new SearchCondition(expressions.Condition, index), vector, count);
         var results = await search.Run().ConfigureAwait(false);
         var (target, bytes) = (new ReadTarget(table, index), 0);
         call.Response.WriteObjects("SearchResults", results, result =>

@@ -6,15 +6,15 @@ namespace Dynamo.DynamoDb;
 /// the item decides whether it matches and how near it is.
 /// </remarks>
 internal sealed class VectorSearch(
-    ApiCall call, TableDefinition table, IndexDefinition index, Condition? condition, float[] vector, int count)
+    ApiCall call, TableDefinition table, IndexDefinition index, SearchCondition condition, float[] vector, int count)
 {
-    private const int ExtraCandidates = 20, Growth = 4;
+    private const int SpareCandidates = 3, SpareEstimates = 20, Growth = 4;
 
     private readonly HashSet<Key> _read = [];
     private readonly List<Result> _best = [];
 
-    // The estimates of the current terms of the matching items.
-    private readonly List<double> _estimates = [];
+    // The current distances of the matching items, as the voters would compute them.
+    private readonly List<double> _distances = [];
 
     /// <summary>The number of items that the search has read.</summary>
     public int Reads => _read.Count;
@@ -22,37 +22,58 @@ internal sealed class VectorSearch(
     /// <summary>Returns the results, nearest first.</summary>
     public async Task<List<Result>> Run()
     {
-        var required = SearchCondition.Resolve(condition, index);
-        var query = new VectorQuery(
-            table.Bucket, VectorTerms.PrefixOf(index, required), index.Vector!.Metric,
-            [.. VectorTerms.FiltersOf(index, required)], [.. vector], (2 * count) + ExtraCandidates);
-        call.Usage?.OnPage(table, index, keys: null);
+        var query = CreateQuery();
+        call.Usage?.OnSearch(table, index, condition.Partition);
         await call.Admission.EnterSearch(table, count + ItemStore.ParallelReads).ConfigureAwait(false);
         await Collect(query).ConfigureAwait(false);
         await IndexSource.CheckIntact(call, table, index).ConfigureAwait(false);
         return _best;
     }
 
+    private VectorQuery CreateQuery()
+    {
+        var query = new VectorQuery(
+            table.Bucket, condition.Prefix, index.Vector!.Metric, [.. new ulong[index.SortKeys.Length]], [.. vector],
+            count + SpareCandidates);
+
+        // Older voters rank only their codes, whose error further candidates must make up for.
+        if (call.Node.View()?.FormatLevel is not >= ExactSearch.Level)
+            return query with { Filters = condition.ToHashes(), Limit = (2 * count) + SpareEstimates };
+        var numbers = index.SortKeys.Select(static key => key.Type == AttributeType.N ? key.Name : "");
+        return query with
+        {
+            Exact = new ExactSearch($"{table.Name}/{index.Name}", index.Vector.Attribute, [.. numbers], condition.Filter),
+        };
+    }
+
     private async Task Collect(VectorQuery query)
     {
-        // The spare candidates make up for the error of the codes. Half of them may be outdated.
-        var (scorer, needed, scanned) = (new VectorScorer(query), (count + query.Limit) / 2, 0L);
+        // Half of the spare estimates may be outdated.
+        var needed = query.Exact is null ? (count + query.Limit) / 2 : count;
+        var (scorer, scanned, ranked) = (new VectorScorer(query), 0L, 0);
         while (true)
         {
             var outcome = await call.Node.Execute(new NearestRequest(query, call.Remaining)).ConfigureAwait(false);
-            var (candidates, terms) = outcome as Nearest ?? throw Failure(outcome);
+            var (candidates, terms, work) = outcome as Nearest ?? throw Failure(outcome);
             var unread = candidates.Select(found => Candidates.KeyOf(table, new(default, found.Name))).Where(_read.Add);
             foreach (var keys in unread.Chunk(ItemStore.ParallelReads))
             {
                 var reads = keys.Select(key => call.Items.ReadRow(key, call.Remaining, isExact: false));
                 foreach (var (key, row) in keys.Zip(await Task.WhenAll(reads).ConfigureAwait(false)))
-                    Add(key, row, scorer, query.Layout);
+                    Add(key, row, scorer, query);
             }
 
-            call.Admission.OnSearched(Reads, scanned += (long)terms * query.Layout.TermBytes);
+            scanned += (long)terms * query.Layout.TermBytes;
+            ranked += work.Items;
+            call.Admission.OnSearched(Reads, ranked, scanned);
+            call.Usage?.OnScanned(terms);
+
+            // Only a range filter on hashed numbers can make a voter read that many items without finding enough.
+            if (candidates.Length < query.Limit && work.IsLimited && _best.Count < count)
+                throw ApiException.Unavailable($"The index {index.Name} is being prepared for ranges. Retry later.");
 
             // An item that has moved beyond the last candidate does not count, because unread ones may be nearer.
-            if (candidates.Length < query.Limit || _estimates.Count(own => own <= candidates[^1].Distance) >= needed)
+            if (candidates.Length < query.Limit || _distances.Count(own => own <= candidates[^1].Distance) >= needed)
                 return;
             if (query.Limit == VectorQuery.MaxLimit || call.IsExpired)
                 throw ApiException.Unavailable($"A node is still catching up on the index {index.Name}. Retry later.");
@@ -62,21 +83,21 @@ internal sealed class VectorSearch(
 
     private ApiException Failure(Outcome outcome)
     {
-        call.Admission.OnSearched(Reads, termBytes: long.MaxValue);
+        call.Admission.OnSearched(Reads, ranked: 0, termBytes: long.MaxValue);
         return outcome is not (Unavailable or TimedOut) ? ApiException.From(outcome) : ApiException.Unavailable(
             $"Too few nodes have searched the index {index.Name} in time. They may be down, or still loading it. Retry "
-            + "the request. If this persists, run 'dynamo status', and look for vector_cache_full in the logs.");
+            + "the request. If this persists, run 'dynamo status'.");
     }
 
-    private void Add(Key key, ItemRow row, VectorScorer scorer, VectorLayout layout)
+    private void Add(Key key, ItemRow row, VectorScorer scorer, VectorQuery query)
     {
-        call.Usage?.OnScanned();
-        if (row.Item is not { } item || condition?.Matches(item) == false
+        if (row.Item is not { } item || !condition.Matches(item)
             || VectorTerms.VectorOf(index, item) is not { } current) return;
-        if (IndexTerms.Find(index, IndexedValue.TermsOf(row.Value!)) is { } term && term.Length == layout.TermBytes)
-            _estimates.Add(scorer.Estimate(term));
-
         var result = new Result(item, key, scorer.DistanceOf(current));
+        if (query.Exact is not null) _distances.Add(result.Distance);
+        else if (IndexTerms.Find(index, IndexedValue.TermsOf(row.Value!)) is { } term
+            && term.Length == query.Layout.TermBytes) _distances.Add(scorer.Estimate(term));
+
         _best.Insert(_best.FindLastIndex(result.IsBehind) + 1, result);
         if (_best.Count > count) _best.RemoveAt(count);
     }

@@ -4,6 +4,7 @@ import { attributeOf, keyOf, keysOf } from "./dynamodb.js";
 import { count, plural } from "./format.js";
 import { ItemEditor } from "./item-editor.js";
 import { formatItem, preview } from "./item-json.js";
+import { similarTo } from "./similar.js";
 
 export const PAGE_SIZE = 25;
 const MAX_COLUMNS = 30;
@@ -26,8 +27,8 @@ export class ItemGrid {
     this.elements = [this.editor.element, this.#card];
   }
 
-  // source has read(start), which returns { items, next }, and keys, the attributes to show first. The items of a
-  // source that isReadOnly may be parts of items, or belong to another table.
+  // source has read(start), which returns { items, next, scores }, and keys, the attributes to show first. It may have
+  // a title. The items of a source that isReadOnly may be parts of items, or belong to another table.
   open(source) {
     this.#source = source;
     return this.#load([undefined]);
@@ -47,10 +48,10 @@ export class ItemGrid {
     const id = ++this.#lastLoad;
     let content;
     try {
-      const { items, next } = await this.#source.read(starts.at(-1));
+      const { items, next, scores } = await this.#source.read(starts.at(-1));
       if (id !== this.#lastLoad) return;
-      const title = `${plural(items.length, "item")}${next || starts.length > 1 ? ` on page ${count(starts.length)}` : ""}`;
-      content = [this.#head(title, starts, next), items.length > 0 ? this.#table(items) : h("p", { class: "quiet" }, this.#whyEmpty(starts, next))];
+      const title = this.#source.title ?? `${plural(items.length, "item")}${next || starts.length > 1 ? ` on page ${count(starts.length)}` : ""}`;
+      content = [this.#head(title, starts, next), items.length > 0 ? this.#table(items, scores) : h("p", { class: "quiet" }, this.#whyEmpty(starts, next))];
       announce(title);
     } catch (error) {
       if (id !== this.#lastLoad) return;
@@ -75,21 +76,32 @@ export class ItemGrid {
       (next || starts.length > 1) && h("div", { class: "pager" }, pager("Previous", starts.length > 1 && starts.slice(0, -1)), pager("Next", next && [...starts, next])));
   }
 
-  #table(items) {
+  #table(items, scores) {
     const present = new Set(items.flatMap(Object.keys));
     const first = [...keysOf(this.#page.table).map(({ name }) => name), ...this.#source.keys].filter((name) => present.has(name));
     const names = [...new Set([...first, ...[...present].sort()])];
     const shown = names.slice(0, MAX_COLUMNS);
     const rows = items.map((item, row) => h("tr", null,
-      h("td", null, h("button", { type: "button", class: "link", "aria-label": `Open item ${row + 1}`, onclick: (event) => this.#openItem(item, event.currentTarget) }, "Open")),
+      h("td", null, h("button", { type: "button", class: "link", "aria-label": `Open item ${row + 1}`, onclick: (event) => this.#openItem(item, event.currentTarget) }, "Open"),
+        this.#similarButtons(item, row)),
+      scores && h("td", { class: "typed" }, Number(scores[row].toPrecision(4)).toString()),
       shown.map((name) => cell(attributeOf(item, name)))));
     return [
       h("div", { class: "scrolls", role: "region", "aria-label": "Items", tabindex: 0 }, h("table", { class: "items" },
         h("thead", null, h("tr", null, h("th", { scope: "col" }, h("span", { class: "unseen" }, "Action")),
+          scores && h("th", { scope: "col" }, h("em", null, "Score")),
           shown.map((name) => h("th", { scope: "col" }, preview({ S: name }))))),
         h("tbody", null, rows))),
       names.length > shown.length && h("p", { class: "quiet" }, `Open an item to see the other ${plural(names.length - shown.length, "attribute")}.`),
     ];
+  }
+
+  #similarButtons(item, row) {
+    const indexes = this.#source.isReadOnly ? [] : this.#page.table.VectorIndexes ?? [];
+    return indexes.map((index) => [" ", h("button", {
+      type: "button", class: "link", "aria-label": `Find items similar to item ${row + 1} by ${index.IndexName}`,
+      onclick: () => this.open(similarTo(this.#page.table, index, item, PAGE_SIZE)).then(() => this.#card.querySelector("h3").focus()),
+    }, indexes.length > 1 ? `Similar by ${index.IndexName}` : "Similar")]);
   }
 
   #openItem(item, opener) {

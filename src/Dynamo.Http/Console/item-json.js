@@ -6,6 +6,8 @@ const TAGS = ["$B", "$SS", "$NS", "$BS", "$M"];
 const NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$/;
 const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\]]|[^\s"{}[\],:]+/g;
 const PREVIEW_LENGTH = 120;
+const MAX_LIST_LENGTH = 20;
+const SHOWN_OF_LONG_LIST = 3;
 const MAX_LINES = 5000;
 
 // In a parsed document, a number is a Digits and an object is a Map.
@@ -30,6 +32,9 @@ export function formatItem(item, isPlain) {
 // Returns the start of a value as one line. It leaves out the quotes of a string, and the tags.
 export function preview(value) {
   const [[type, content]] = Object.entries(value);
+  if (type === "L" && content.length > MAX_LIST_LENGTH) {
+    return `${preview({ L: content.slice(0, SHOWN_OF_LONG_LIST) }).replace(/]$/, "")}, … ${content.length - SHOWN_OF_LONG_LIST} more]`;
+  }
   const text = typeof content === "string" && content !== "" ? content : print(type in sets ? toPlain(value).get(`$${type}`) : toPlain(value));
   return text.length > PREVIEW_LENGTH ? `${text.slice(0, PREVIEW_LENGTH).replace(/[\ud800-\udbff]$/, "")}…` : text;
 }

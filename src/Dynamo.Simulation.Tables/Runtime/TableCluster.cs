@@ -25,6 +25,7 @@ internal sealed class TableCluster
         TableCluster? first = null)
     {
         var trace = first?.Simulator.Trace ?? new Trace(output);
+        environment = environment with { Settings = StoredVectors.AddTo(environment.Settings) };
         Simulator = new Simulator(environment, mutant, trace, region ?? "n") { RecordsDisks = false };
         if (first is not null) Simulator.ShareTimeWith(first.Simulator);
         Region = new Region(region ?? TableDefinition.DefaultRegion);

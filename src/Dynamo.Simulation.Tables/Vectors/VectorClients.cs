@@ -3,21 +3,24 @@ using System.Text.Json;
 namespace Dynamo.Simulation.Tables;
 
 /// <summary>Writes and searches points in a plane, and checks each result against what clients have seen.</summary>
-internal sealed class VectorClients(TableCluster cluster, RunJournal journal)
+/// <remarks>Further dimensions are zero. Above 64, the terms are quantized, and the voters read the items.</remarks>
+internal sealed class VectorClients(TableCluster cluster, RunJournal journal, int dimensions = 2)
 {
     public const string Current = "a search returns current items", Complete = "a search misses no nearer item";
     public const int Keys = 60, Extent = 1000;
 
     private const string TableName = "points", IndexName = "nearest";
 
-    private static readonly JsonElement Definition = JsonElement.Parse("""
+    private readonly JsonElement _definition = JsonElement.Parse($$$"""
         {"TableName":"points","BillingMode":"PAY_PER_REQUEST","KeySchema":[{"AttributeName":"pk","KeyType":"HASH"}],
          "AttributeDefinitions":[{"AttributeName":"pk","AttributeType":"S"},
-           {"AttributeName":"tenant","AttributeType":"S"},{"AttributeName":"color","AttributeType":"S"}],
-         "VectorIndexes":[{"IndexName":"nearest","VectorAttribute":{"AttributeName":"e"},"Dimensions":2,
+           {"AttributeName":"tenant","AttributeType":"S"},{"AttributeName":"color","AttributeType":"S"},
+           {"AttributeName":"x","AttributeType":"N"}],
+         "VectorIndexes":[{"IndexName":"nearest","VectorAttribute":{"AttributeName":"e"},"Dimensions":{{{dimensions}}},
            "DistanceFunction":"EUCLIDEAN","Projection":{"ProjectionType":"ALL"},
            "SearchSchema":[{"AttributeName":"tenant","SearchSchemaElementType":"HASH"},
-             {"AttributeName":"color","SearchSchemaElementType":"INLINE_FILTER"}]}]}
+             {"AttributeName":"color","SearchSchemaElementType":"INLINE_FILTER"},
+             {"AttributeName":"x","SearchSchemaElementType":"INLINE_FILTER"}]}]}
         """);
 
     // Each key starts as absent. A write that has certainly failed is removed.
@@ -27,39 +30,45 @@ internal sealed class VectorClients(TableCluster cluster, RunJournal journal)
     /// <summary>The number of writes and searches that have succeeded.</summary>
     public int Acknowledged { get; private set; }
 
-    public Task Create() => cluster.Insist("CreateTable", Definition, "ResourceInUseException");
+    public Task Create() => cluster.Insist("CreateTable", _definition, "ResourceInUseException");
 
     /// <summary>Puts each point, or deletes its key for null. Several are written in a transaction.</summary>
     public async Task<bool> Write(IEnumerable<(int Key, Point? Point)> items)
     {
         var versions = items.Select(item => new Version(item.Key, journal.NextId(), item.Point, cluster.Now)).ToList();
         _versions.AddRange(versions);
-        var actions = versions.Select(static version =>
-            new Dictionary<string, object> { [version.Action] = version.Request() });
+        var actions = versions.Select(version =>
+            new Dictionary<string, object> { [version.Action] = version.Request(dimensions) });
         var response = await (versions is [var only]
-            ? cluster.Call($"{only.Action}Item", only.Request())
+            ? cluster.Call($"{only.Action}Item", only.Request(dimensions))
             : cluster.Call("TransactWriteItems", new { TransactItems = actions }));
         if (response.IsOk) versions.ForEach(version => version.Ended = cluster.Now);
         else if (!response.IsUnknown) _versions.RemoveAll(versions.Contains);
         return Count(response);
     }
 
-    /// <summary>Searches the point's tenant, and its color if it has one. Returns whether the call succeeded.</summary>
+    /// <summary>Searches the point's tenant, and any color and range that it has. Returns whether the call succeeded.</summary>
     public async Task<bool> Search(Point query, int count, SimulatedNode? node = null)
     {
         Dictionary<string, object> values = new() { [":t"] = new { S = query.Tenant } };
         if (query.Color is not null) values[":c"] = new { S = query.Color };
+        if (query.MinX is not null) values[":x"] = new { N = $"{query.MinX}" };
         var request = new
         {
             TableName,
             IndexName,
             TopK = count,
-            SearchVector = query.Components(),
-            SearchConditionExpression = query.Color is null ? "tenant = :t" : "tenant = :t AND color = :c",
+            SearchVector = query.Components(dimensions),
+            SearchConditionExpression = "tenant = :t" + (query.Color is null ? "" : " AND color = :c")
+                + (query.MinX is null ? "" : " AND x >= :x"),
             ExpressionAttributeValues = values,
         };
         var began = cluster.Now;
         var response = await cluster.Call("SearchVectors", request, node);
+
+        // A node rejects a range until it has stored the protocol level.
+        if (query.MinX is not null && response.Error == "ValidationException" && cluster.Simulator.Upgrade is not null)
+            return false;
         if (response.IsOk) Check(query, count, began, response.Body.List("SearchResults"));
         return Count(response);
     }
@@ -97,12 +106,14 @@ internal sealed class VectorClients(TableCluster cluster, RunJournal journal)
     }
 
     /// <summary>An item's attributes, or a query.</summary>
-    internal sealed record Point(int X, int Y, string Tenant = "a", string? Color = null)
+    internal sealed record Point(int X, int Y, string Tenant = "a", string? Color = null, int? MinX = null)
     {
-        public object[] Components() => [new { N = $"{X}" }, new { N = $"{Y}" }];
+        public object[] Components(int dimensions) =>
+            [new { N = $"{X}" }, new { N = $"{Y}" }, .. Enumerable.Repeat(new { N = "0" }, dimensions - 2)];
 
         /// <summary>Returns the distance of an item, or null if it does not match this query.</summary>
         public double? DistanceTo(Point? item) => item?.Tenant == Tenant && (Color is null || Color == item.Color)
+            && !(item.X < MinX)
             ? Math.Sqrt(((X - item.X) * (X - item.X)) + ((Y - item.Y) * (Y - item.Y)))
             : null;
     }
@@ -113,16 +124,20 @@ internal sealed class VectorClients(TableCluster cluster, RunJournal journal)
 
         public string Action => Point is null ? "Delete" : "Put";
 
-        public object Request() => Point is null ? new { TableName, Key = new { pk = new { S = $"k{Key}" } } } : new
+        public object Request(int dimensions) =>
+            Point is null ? new { TableName, Key = new { pk = new { S = $"k{Key}" } } } : Put(Point, dimensions);
+
+        private object Put(Point point, int dimensions) => new
         {
             TableName,
             Item = new
             {
                 pk = new { S = $"k{Key}" },
                 v = new { N = $"{Id}" },
-                e = new { L = Point.Components() },
-                tenant = new { S = Point.Tenant },
-                color = Point.Color is null ? null : new { S = Point.Color },
+                e = new { L = point.Components(dimensions) },
+                x = new { N = $"{point.X}" },
+                tenant = new { S = point.Tenant },
+                color = point.Color is null ? null : new { S = point.Color },
             },
         };
     }

@@ -11,7 +11,10 @@ internal sealed class VectorRun(TableCluster cluster, RunJournal journal)
     private const long Duration = 10 * Second, CheckEvery = Second / 4;
 
     private readonly ConsistentCluster _faults = new(cluster.Simulator);
-    private readonly VectorClients _clients = new(cluster, journal);
+
+    // Quantized terms give exact results only from protocol level 11.
+    private readonly VectorClients _clients = new(
+        cluster, journal, cluster.Simulator.Environment.FinalizesWithin is null && cluster.Random.Chance(0.7) ? 65 : 2);
 
     private Simulator Simulator => cluster.Simulator;
 
@@ -25,6 +28,7 @@ internal sealed class VectorRun(TableCluster cluster, RunJournal journal)
         return basis with
         {
             Newcomers = 1,
+            FinalizesWithin = basis.FinalizesWithin is null ? null : TimeSpan.FromMicroseconds(Duration),
             Troubles = basis.Troubles | Trouble.Churn,
             Faults = [.. basis.Faults.UnionBy(
                 [(FaultKind.Crash, every), (FaultKind.Join, every), (FaultKind.Leave, every)],
@@ -102,7 +106,8 @@ internal sealed class VectorRun(TableCluster cluster, RunJournal journal)
         var size = Random.Chance(0.3) ? 2 + Random.Below(8) : 1;
         var writes = Enumerable.Range(Random.Below(Keys - size + 1), size).Select(AnyWrite).ToList();
         await _clients.Write(writes);
-        if (Random.Chance(0.5) || !await _clients.Search(writes[0].Point ?? AnyPoint(), 1 + Random.Below(8))) return;
+        var query = (writes[0].Point ?? AnyPoint()) with { MinX = Random.Chance(0.3) ? Random.Below(Extent) : null };
+        if (Random.Chance(0.5) || !await _clients.Search(query, 1 + Random.Below(8))) return;
         if (!Simulator.HasOneRing) journal.Situations.Add("a search during a membership change");
         if (Simulator.Members.Any(static node => node.Machine is null))
             journal.Situations.Add("a search with a node down");

@@ -53,10 +53,10 @@ internal sealed class TopRecorder(string node, TimeProvider time)
     }
 
     /// <inheritdoc cref="TopSketches.Add"/>
-    public void Add(LoadLabel label, TopRequest request)
+    public void Add(LoadLabel label, TopRequest request, bool mayBeWasteful = true)
     {
         request = request with { Node = node, Time = time.GetUtcNow().UtcDateTime };
-        lock (_lock) _current.Add(label, request);
+        lock (_lock) _current.Add(label, request, mayBeWasteful);
     }
 
     /// <summary>Starts the next minute if it is due. Call every second, so that requests need no clock.</summary>

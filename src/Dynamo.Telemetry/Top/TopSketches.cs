@@ -29,11 +29,11 @@ internal sealed class TopSketches
     }
 
     /// <summary>Keeps a request if it is the slowest with its label, and counts the items that it discarded.</summary>
-    public void Add(LoadLabel label, TopRequest request)
+    public void Add(LoadLabel label, TopRequest request, bool mayBeWasteful = true)
     {
         ref var slowest = ref _loads.Add(label, 1).Slowest;
         if (slowest is null || request.Micros > slowest.Micros) slowest = request;
-        if (request.Scanned <= request.Returned) return;
+        if (!mayBeWasteful || request.Scanned <= request.Returned) return;
         ref var total = ref _waste.Add(request.Shape, request.Scanned - request.Returned).Total;
         total = total?.Plus(request) ?? request;
     }

@@ -66,7 +66,7 @@ public sealed class VectorTermTests
     {
         var nearest = new NearestTerms(query, [true]);
         nearest.Add(snapshot);
-        return [.. nearest.Best.Select(static found => BitConverter.ToInt32(found.Name.Span))];
+        return [.. nearest.Best.Candidates.Select(static found => BitConverter.ToInt32(found.Name.Span))];
     }
 
     private float[] AnyVector() => [.. Enumerable.Range(0, 100).Select(_ => _random.Below(1000) / 1000f)];

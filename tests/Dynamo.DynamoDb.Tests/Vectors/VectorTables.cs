@@ -55,6 +55,6 @@ internal static class VectorTables
     public static Task UntilSearchable(this IAmazonDynamoDB db, string table) => Eventually(async () =>
         (await db.DescribeTableAsync(table)).Table.VectorIndexes is [{ IndexStatus.Value: "ACTIVE" }]);
 
-    private static List<Sdk.AttributeValue> ListOf(float[] vector) =>
+    public static List<Sdk.AttributeValue> ListOf(float[] vector) =>
         [.. vector.Select(static x => new Sdk.AttributeValue { N = x.ToString(CultureInfo.InvariantCulture) })];
 }

@@ -18,8 +18,21 @@ internal static class AnyPoll
             Any.Many(r, 3, static r => r.Next()), Any.Many(r, 9, static r => r.Below(99) / 7f), 1 + r.Below(220))),
         r => new VectorsReply(
             Any.Id(r), Any.Many(r, 9, State),
-            Any.Many(r, 3, static r => new VectorCandidate(Any.Bytes(r, 5), r.Below(99) / 7.0)), r.Below(9999)),
+            Any.Many(r, 3, static r => new VectorCandidate(Any.Bytes(r, 5), r.Below(99) / 7.0)), r.Below(9999))
+        {
+            Work = r.Chance(0.5) ? new SearchWork(r.Below(9999), r.Chance(0.5)) : null,
+        },
+        r => new VectorsGet(Any.Id(r), new VectorQuery(Any.Key(r).Bucket, default, default, [0, 0], [1], 1 + r.Below(220))
+        {
+            Exact = new ExactSearch(Any.Text(r), Any.Text(r), ["", Any.Text(r)], Filter(r)),
+        }),
     ];
+
+    private static VectorFilter Filter(Prng r) => new(
+    [
+        new(FilterOperator.In, 0, Any.Many(r, 3, static r => r.Next())), new(FilterOperator.Not, 0, []),
+        new(FilterOperator.Between, 1, [r.Next(), r.Next()]), new(FilterOperator.Or, 0, []),
+    ]);
 
     private static OccupancyReply Occupancy(Prng r, ImmutableArray<VoterState> states) =>
         new(Any.Id(r), states, [.. states.Select(_ => r.Chance(0.5))]);

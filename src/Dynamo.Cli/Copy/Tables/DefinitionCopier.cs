@@ -176,8 +176,10 @@ internal sealed class DefinitionCopier(TableRun run)
         TableDefinition copy, ulong version, string verb, CancellationToken cancel)
     {
         // An older node could no longer list its tables.
-        if (copy.HasVectors && await run.Target.ProtocolLevel(cancel) < VectorLayout.Level)
+        var level = copy.HasVectors ? await run.Target.ProtocolLevel(cancel) : FormatLevel.Newest;
+        if (level < VectorLayout.Level)
             throw new CommandFailure(ExitCode.Failure, VectorDefinition.TooOld("the target").Message);
+        if (level < ExactSearch.Level) copy = VectorDefinition.AtLevel(copy, level);
 
         var value = ItemCopier.Sibling(TableCodec.Encode(copy));
         var error = await run.Target.Replace(TableType.CatalogKey(copy.Name), value, version, cancel);

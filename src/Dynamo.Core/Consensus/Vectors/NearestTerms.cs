@@ -3,27 +3,42 @@ using System.Runtime.CompilerServices;
 namespace Dynamo.Core;
 
 /// <summary>Selects the nearest terms that pass a query's filters. It runs outside the state machine.</summary>
+/// <remarks>
+/// A term stays while the lower bound of its distance can still beat the last result: first by its sketch, and then by
+/// its code. In an <see cref="ExactSearch"/>, those that are left go to <see cref="Shortlist"/>.
+/// </remarks>
 /// <param name="query">The query.</param>
 /// <param name="partitions">For each partition, whether its terms count.</param>
 internal sealed class NearestTerms(VectorQuery query, bool[] partitions)
 {
-    private const int MinSketchedRange = 10_000, MinShortlist = 4_000, ShortlistPerCandidate = 50, SampleStep = 16;
+    private const int MinSketchedRange = 10_000;
 
-    private readonly bool _hasFilter = query.Filters.Any(static hash => hash != 0);
-    private double _bound = double.MaxValue;
+    private readonly bool _hasFilter = query.HasFilter;
+    private readonly bool _needsItems = query is { Exact: not null, Layout.IsExact: false };
 
-    public SortedSet<VectorCandidate> Best { get; } = new(VectorCandidate.NearestFirst);
+    // The lowest upper bounds. A key counts once, because two of its terms can end up as one candidate.
+    private readonly NearestSet _ceilings = new(query.Limit);
+    private readonly SortedSet<IndexPlace> _counted = [];
+
+    public NearestSet Best { get; } = new(query.Limit);
+
+    public VectorShortlist Shortlist => field ??= new VectorShortlist(query, Scorer, Best);
 
     public int Scanned { get; private set; }
 
     private VectorScorer Scorer => field ??= new VectorScorer(query);
 
+    private double Bound => _needsItems ? _ceilings.Bound : Best.Bound;
+
     public void Add(List<IndexRow> rows)
     {
         Scanned += rows.Count;
         foreach (var (place, partition, _, _) in rows)
-            if (Includes(partition.Index) && query.Accepts(place.Term.Span))
-                Offer(place.Name, Scorer.Estimate(place.Term.Span));
+        {
+            if (!Includes(partition.Index) || query.Accepts(place.Term.Span) == FilterResult.No) continue;
+            var bounds = BoundsOf(place.Term.Span);
+            if (bounds.Low <= Bound) Keep(place, partition.Index, bounds);
+        }
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
@@ -31,42 +46,26 @@ internal sealed class NearestTerms(VectorQuery query, bool[] partitions)
     {
         Scanned += snapshot.Blocks.Sum(static block => block.Count);
         var usesSketches = Scanned > MinSketchedRange && !query.Layout.IsExact;
-        var size = Math.Max(MinShortlist, query.Limit * ShortlistPerCandidate);
-        var shortlist = new List<(int Block, int Slot, double Estimate)>(usesSketches ? 3 * MinShortlist : 0);
-        var (cutoff, cutAt) = (double.MaxValue, 2 * size);
         Span<int> buffer = stackalloc int[VectorBlock.MaxCapacity];
-        Span<double> estimates = stackalloc double[VectorBlock.MaxCapacity];
-        for (var number = 0; number < snapshot.Blocks.Length; number++)
+        Span<double> floors = stackalloc double[VectorBlock.MaxCapacity];
+        foreach (var (block, count) in snapshot.Blocks)
         {
-            var (block, count) = snapshot.Blocks[number];
             var slots = buffer[..Filter(block, count, snapshot.Version, buffer)];
-            if (!usesSketches || count < VectorBlock.MaxCapacity || slots.Length < VectorSketches.MinUses)
-            {
-                foreach (var slot in slots) Score(block, slot);
-                continue;
-            }
+            if (usesSketches && count == VectorBlock.MaxCapacity && slots.Length >= VectorSketches.MinUses)
+                block.Sketches.Bound(Scorer, _needsItems ? Scorer.MaxErrorPerNorm : 0, slots, floors);
+            else floors.Fill(double.MinValue);
 
-            block.Sketches.Estimate(Scorer, slots, estimates);
+            var bound = Bound;
             for (var i = 0; i < slots.Length; i++)
-                if (estimates[i] < cutoff) shortlist.Add((number, slots[i], estimates[i]));
-            if (shortlist.Count < cutAt) continue;
-            cutoff = Cut(shortlist, size);
-            cutAt = shortlist.Count + size;
+            {
+                if (floors[i] > bound) continue;
+                var (slot, bounds) = (slots[i], BoundsOf(block.TermAt(slots[i])));
+                if (!(bounds.Low <= bound)) continue;
+                var place = new IndexPlace(block.TermMemoryAt(slot), block.EntryAt(slot).Name);
+                Keep(place, block.PartitionAt(slot), bounds);
+                bound = Bound;
+            }
         }
-
-        if (shortlist.Count > size) Cut(shortlist, size);
-        foreach (var (number, slot, _) in shortlist) Score(snapshot.Blocks[number].Block, slot);
-    }
-
-    // Keeps about the given number, and returns their bound. Unlike a heap, this leaves them in memory order.
-    private static double Cut(List<(int Block, int Slot, double Estimate)> shortlist, int size)
-    {
-        var sample = new double[shortlist.Count / SampleStep];
-        for (var i = 0; i < sample.Length; i++) sample[i] = shortlist[i * SampleStep].Estimate;
-        Array.Sort(sample);
-        var cutoff = sample[(size / SampleStep) - 1];
-        shortlist.RemoveAll(entry => entry.Estimate > cutoff);
-        return cutoff;
     }
 
     // Filtering precedes every selection, or a rare value would leave too few candidates.
@@ -77,7 +76,7 @@ internal sealed class NearestTerms(VectorQuery query, bool[] partitions)
         for (var slot = 0; slot < count; slot++)
         {
             if (block.IsLive(slot, version) && Includes(block.PartitionAt(slot))
-                && (!_hasFilter || query.Accepts(block.TermAt(slot)))) slots[found++] = slot;
+                && (!_hasFilter || query.Accepts(block.TermAt(slot)) != FilterResult.No)) slots[found++] = slot;
         }
 
         return found;
@@ -85,16 +84,24 @@ internal sealed class NearestTerms(VectorQuery query, bool[] partitions)
 
     private bool Includes(int partition) => (uint)partition < (uint)partitions.Length && partitions[partition];
 
-    private void Score(VectorBlock block, int slot)
+    private (double Low, double High) BoundsOf(ReadOnlySpan<byte> term)
     {
-        var distance = Scorer.Estimate(block.TermAt(slot));
-        if (distance <= _bound) Offer(block.EntryAt(slot).Name, distance);
+        if (_needsItems) return Scorer.Bounds(term);
+        var estimate = Scorer.Estimate(term);
+        return (estimate, estimate);
     }
 
-    private void Offer(ReadOnlyMemory<byte> name, double distance)
+    private void Keep(IndexPlace place, int partition, (double Low, double High) bounds)
     {
-        if (!(distance <= _bound) || !Best.Add(new VectorCandidate(name, distance))) return;
-        if (Best.Count > query.Limit) Best.Remove(Best.Max);
-        if (Best.Count == query.Limit) _bound = Best.Max.Distance;
+        var isMatch = query.Accepts(place.Term.Span) == FilterResult.Yes;
+        if (isMatch && !_needsItems)
+        {
+            Best.Offer(place.Name, bounds.Low);
+            return;
+        }
+
+        Shortlist.Add(place, new PartitionId(partition), bounds.Low);
+        if (isMatch && bounds.High < _ceilings.Bound && _counted.Add(place with { Term = default }))
+            _ceilings.Offer(place.Name, bounds.High);
     }
 }

@@ -34,6 +34,8 @@ internal sealed class VectorBlock(VectorRange range, int capacity)
 
     public ReadOnlySpan<byte> TermAt(int slot) => _terms.AsSpan(slot * _termBytes, _termBytes);
 
+    public ReadOnlyMemory<byte> TermMemoryAt(int slot) => _terms.AsMemory(slot * _termBytes, _termBytes);
+
     public VectorEntry EntryAt(int slot) => _entries[slot];
 
     public int PartitionAt(int slot) => _partitions[slot];

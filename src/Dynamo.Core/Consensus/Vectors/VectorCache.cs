@@ -162,7 +162,7 @@ internal sealed class VectorCache(ConsensusNode node) : ConsensusTask(node)
 
     private void ScanStore(VectorScan scan)
     {
-        Node.Effects.Observe(new Observation.VectorCacheFull(scan.Query.Bucket));
+        Node.Effects.Observe(new Observation.VectorCacheFull(scan.Query.Bucket, scan.Query.Exact?.Index));
         scan.ScanStore();
     }
 }

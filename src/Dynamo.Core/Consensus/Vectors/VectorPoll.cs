@@ -23,6 +23,9 @@ internal sealed class VectorPoll(ConsensusNode node, ConsistentType type, FindNe
     {
         var all = new SortedSet<VectorCandidate>(
             Replies.SelectMany(static reply => reply.Candidates), VectorCandidate.NearestFirst);
-        return new Nearest([.. all.Take(find.Query.Limit)], Replies.Max(static reply => reply.Scanned));
+        var work = new SearchWork(
+            Replies.Max(static reply => reply.Work?.Items ?? 0),
+            Replies.Exists(static reply => reply.Work is { IsLimited: true }));
+        return new Nearest([.. all.Take(find.Query.Limit)], Replies.Max(static reply => reply.Scanned), work);
     }
 }

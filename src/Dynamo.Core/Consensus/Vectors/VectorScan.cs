@@ -29,7 +29,7 @@ internal sealed class VectorScan(ConsensusNode node, ConsensusGroup?[] groups, N
     {
         TakeStates();
         var snapshot = range.Snapshot();
-        Offload(() => _nearest.Add(snapshot), Respond);
+        Offload(() => _nearest.Add(snapshot), RankItems);
     }
 
     /// <summary>Scans the store, which is not a snapshot, so a group counts only if its role has not changed.</summary>
@@ -47,7 +47,7 @@ internal sealed class VectorScan(ConsensusNode node, ConsensusGroup?[] groups, N
                 if (!ReferenceEquals(reports[i], groups[i]?.State.Report)) _states[i] = default;
             }
 
-            Respond();
+            RankItems();
         });
     }
 
@@ -95,7 +95,34 @@ internal sealed class VectorScan(ConsensusNode node, ConsensusGroup?[] groups, N
         },
         then, Fail);
 
-    private void Respond() => End(new VectorsReply(get.Id, [.. _states], [.. _nearest.Best], _nearest.Scanned));
+    private void RankItems()
+    {
+        if (_hasEnded) return;
+        if (Query.Exact is null || _nearest.Shortlist.IsEmpty)
+        {
+            Respond();
+            return;
+        }
+
+        var (store, readVector, hasMore) = (Node.Store, Node.Settings.VectorReader, false);
+        Offload(
+            () => hasMore = _nearest.Shortlist.Step(ReadRow, readVector),
+            () =>
+            {
+                if (hasMore) RankItems();
+                else Respond();
+            });
+
+        Record? ReadRow(PartitionId partition, Key key) => store.Read(partition, key).Stored?.Record;
+    }
+
+    private void Respond()
+    {
+        var work = Query.Exact is null ? null : _nearest.Shortlist.Work;
+        if (work is { IsLimited: true } && !_hasEnded)
+            Node.Effects.Observe(new Observation.VectorSearchLimited(Query.Exact!.Index));
+        End(new VectorsReply(get.Id, [.. _states], [.. _nearest.Best.Candidates], _nearest.Scanned) { Work = work });
+    }
 
     private void End(VectorsReply reply)
     {

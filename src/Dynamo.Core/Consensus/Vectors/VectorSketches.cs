@@ -5,7 +5,7 @@ using System.Runtime.Intrinsics;
 
 namespace Dynamo.Core;
 
-/// <summary>One bit per dimension for each vector of a full block, for a quick first estimate.</summary>
+/// <summary>One bit per dimension for each vector of a full block, for a quick first bound.</summary>
 /// <remarks>
 /// The bits are the signs of the part of a vector that is orthogonal to the block's mean. The vectors of many models
 /// share a direction, so their own signs hardly differ. Sketches are never stored or sent, and may vary between CPUs.
@@ -17,10 +17,13 @@ internal sealed class VectorSketches
 
     private const int WordBits = 64, MeanSampleStep = 4;
 
-    // By the number of words, and then by the number of differing signs, which is proportional to the angle.
+    // Of a binomial distribution. Orthogonal directions vary less than independent ones, so this is about three.
+    private const double Deviations = 2.5;
+
+    // The highest plausible cosine by the number of words, and then by the number of differing signs.
     private static readonly double[]?[] Cosines = new double[(VectorLayout.MaxDimensions / WordBits) + 1][];
 
-    private readonly (double Along, double Across, double SquaredNorm)[] _lengths;
+    private readonly (double Along, double Across, double Norm)[] _lengths;
     private readonly double[] _direction, _cosines;
     private readonly ulong[] _signs;
     private readonly int _words;
@@ -30,7 +33,7 @@ internal sealed class VectorSketches
     {
         var size = VectorQuantizer.Padded(layout.Dimensions);
         _words = size / WordBits;
-        _cosines = Cosines[_words] ??= [.. Enumerable.Range(0, size + 1).Select(n => Math.Cos(Math.PI * n / size))];
+        _cosines = Cosines[_words] ??= [.. Enumerable.Range(0, size + 1).Select(n => MaxCosine(n, size))];
         _direction = new double[size];
         _signs = new ulong[block.Capacity * _words];
         _lengths = new (double, double, double)[block.Capacity];
@@ -52,16 +55,17 @@ internal sealed class VectorSketches
             var code = block.TermAt(slot)[layout.CodeOffset..];
             VectorQuantizer.Decode(code, vector);
             var (along, across) = Split(vector, _signs.AsSpan(slot * _words, _words));
-            _lengths[slot] = (along, across, VectorQuantizer.SquaredNormOf(code));
+            _lengths[slot] = (along, across, Math.Sqrt(VectorQuantizer.SquaredNormOf(code)));
         }
     }
 
     public static int BytesPerVector(VectorLayout layout) =>
         layout.IsExact ? 0 : (VectorQuantizer.Padded(layout.Dimensions) / 8) + (3 * sizeof(double));
 
-    /// <summary>Writes a rough <see cref="VectorScorer.Estimate"/> for each of the given slots.</summary>
+    /// <summary>Writes a lower bound of the <see cref="VectorScorer.Estimate"/> of each of the given slots.</summary>
+    /// <remarks>It also allows for a code's error in the dot product, which is given for a vector of length 1.</remarks>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public void Estimate(VectorScorer scorer, ReadOnlySpan<int> slots, Span<double> estimates)
+    public void Bound(VectorScorer scorer, double codeError, ReadOnlySpan<int> slots, Span<double> bounds)
     {
         Span<ulong> query = stackalloc ulong[_words];
         var (along, across) = Split(scorer.Rotated, query);
@@ -73,8 +77,16 @@ internal sealed class VectorSketches
                 differing += BitOperations.PopCount(signs[word] ^ query[word]);
             var own = _lengths[slots[i]];
             var dot = (along * own.Along) + (across * own.Across * _cosines[differing]);
-            estimates[i] = scorer.FromDotProduct(dot, own.SquaredNorm);
+            bounds[i] = scorer.FromDotProduct(dot + (codeError * own.Norm), own.Norm * own.Norm);
         }
+    }
+
+    // A sign differs with a probability of the angle divided by pi. This takes the lower end of its Wilson interval.
+    private static double MaxCosine(int differing, int size)
+    {
+        const double Squared = Deviations * Deviations;
+        var spread = Deviations * Math.Sqrt(((double)differing * (size - differing) / size) + (Squared / 4));
+        return Math.Cos(Math.PI * (differing + (Squared / 2) - spread) / (size + Squared));
     }
 
     private static ReadOnlySpan<Vector128<double>> Pairs(ReadOnlySpan<double> vector) =>

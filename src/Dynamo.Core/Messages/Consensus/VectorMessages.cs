@@ -15,7 +15,11 @@ internal sealed record VectorsGet(RequestId Id, VectorQuery Query) : Message, IP
 /// <param name="Scanned">The number of terms that the node has scanned.</param>
 internal sealed record VectorsReply(
     RequestId Id, ImmutableArray<VoterState> States, ImmutableArray<VectorCandidate> Candidates, int Scanned)
-    : Message, IPollReply;
+    : Message, IPollReply
+{
+    /// <summary>The node's work on the items of an <see cref="ExactSearch"/>, otherwise null.</summary>
+    public SearchWork? Work { get; init; }
+}
 
 /// <summary>A node-local message that continues work on vectors.</summary>
 /// <param name="Owner">The state that began the work. Its successor after a failed write ignores the message.</param>

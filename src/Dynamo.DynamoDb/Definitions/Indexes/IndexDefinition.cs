@@ -15,6 +15,12 @@ internal sealed record IndexDefinition(
     /// <summary>The vector attribute of a vector index, otherwise null.</summary>
     public VectorDefinition? Vector { get; init; }
 
+    /// <summary>Whether new terms of a vector index have its numeric filters as numbers instead of hashes.</summary>
+    public bool HasNumberTerms { get; init; }
+
+    /// <summary>Whether it is a vector index with a numeric filter.</summary>
+    public bool FiltersNumbers => Vector is not null && SortKeys.Any(static key => key.Type == AttributeType.N);
+
     /// <summary>Whether it is a global secondary index.</summary>
     public bool IsGlobal => !IsLocal && Vector is null;
 

@@ -39,6 +39,13 @@ internal sealed record VectorDefinition(string Attribute, int Dimensions, Vector
         if (table.HasVectors && level < VectorLayout.Level) throw TooOld("the cluster");
     }
 
+    /// <summary>Returns a table whose vector indexes have the terms of a protocol level.</summary>
+    public static TableDefinition AtLevel(TableDefinition table, int? level) => table with
+    {
+        Indexes = [.. table.Indexes.Select(index =>
+            index with { HasNumberTerms = index.FiltersNumbers && level >= ExactSearch.Level })],
+    };
+
     /// <summary>Returns the error for a cluster or region that does not support vector indexes yet.</summary>
     public static ApiException TooOld(string cluster) => ApiException.Validation(
         $"Vector indexes need protocol level {VectorLayout.Level}. Upgrade every node of {cluster} to 0.8.0 or later.");

@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace Dynamo.DynamoDb;
 
 /// <summary>Maps items to the terms of vector indexes; see <see cref="VectorLayout"/>.</summary>
@@ -22,9 +24,19 @@ internal static class VectorTerms
     public static VectorPrefix PrefixOf(IndexDefinition index, Item item) =>
         new(index.Id, index.PartitionKeys is [var key] ? HashOf(key, item) : 0);
 
-    /// <summary>Returns the hash of each filter attribute, which is 0 if it is missing or has another type.</summary>
+    /// <summary>Returns the filter value of each attribute, which is 0 if it is missing or has another type.</summary>
     public static ulong[] FiltersOf(IndexDefinition index, Item item) =>
-        [.. index.SortKeys.Select(key => HashOf(key, item))];
+    [
+        .. index.SortKeys.Select(key =>
+            index.HasNumberTerms && key.Type == AttributeType.N ? NumberOf(item[key.Name]) : HashOf(key, item)),
+    ];
+
+    /// <summary>Returns the filter value of a number, which DynamoDB rounds to a double; 0 for anything else.</summary>
+    public static ulong NumberOf(AttributeValue? value) => value is { Type: AttributeType.N } number
+        ? VectorFilter.ValueOf(double.Parse(number.AsNumber().ToString(), CultureInfo.InvariantCulture))
+        : 0;
+
+    public static ulong HashOf(AttributeValue value) => VersionsHash.Mix(StableHash.Of(value.Bytes.Span)) | 1;
 
     /// <summary>Returns the size that DynamoDB counts for the projection of an indexed item.</summary>
     public static int EntrySize(VectorDefinition vector, Item projected) =>
@@ -53,7 +65,6 @@ internal static class VectorTerms
             $"One or more parameter values were invalid. Invalid {detail} IndexName: {index.Name}");
     }
 
-    private static ulong HashOf(KeyAttribute key, Item item) => item[key.Name] is { } value && value.Type == key.Type
-        ? VersionsHash.Mix(StableHash.Of(value.Bytes.Span)) | 1
-        : 0;
+    private static ulong HashOf(KeyAttribute key, Item item) =>
+        item[key.Name] is { } value && value.Type == key.Type ? HashOf(value) : 0;
 }

@@ -1,0 +1,72 @@
+namespace Dynamo.Core;
+
+/// <summary>The terms that only their items can rank or filter. It runs outside the state machine.</summary>
+/// <remarks>Items are read in the order of their lower bounds, until none can beat the last result.</remarks>
+internal sealed class VectorShortlist(VectorQuery query, VectorScorer scorer, NearestSet best)
+{
+    // Finding a row takes about as long as parsing this many components. The limit is about a second of work.
+    private const int RowCost = 256, MaxCost = 12_000_000;
+
+    // Other tables get a turn between two steps.
+    private const int ItemsPerStep = 256;
+
+    private readonly int _maxItems = Math.Max(query.Limit, MaxCost / (RowCost + query.Vector.Length));
+    private readonly List<Entry> _entries = [];
+    private readonly float[] _vector = new float[query.Vector.Length];
+    private int _read;
+
+    public bool IsEmpty => _entries.Count == 0;
+
+    public SearchWork Work => new(_read, IsLimited: HasUnread);
+
+    private bool HasUnread => _read < _entries.Count && _entries[_read].Floor <= best.Bound;
+
+    public void Add(IndexPlace place, PartitionId partition, double lowerBound)
+    {
+        _entries.Add(new Entry(place, partition, scorer.ToDistance(lowerBound)));
+        if (_entries.Count == 4 * _maxItems) SortAndTrim();
+    }
+
+    /// <summary>Ranks the next items, once all terms have been added. Returns whether another step is needed.</summary>
+    public bool Step(Func<PartitionId, Key, Record?> readRow, VectorReader? readVector)
+    {
+        if (_read == 0) SortAndTrim();
+        for (var end = Math.Min(_read + ItemsPerStep, _maxItems); _read < end && HasUnread; _read++)
+        {
+            var entry = _entries[_read];
+            var record = Key.TryIn(query.Bucket, entry.Place.Name.Span, out var key)
+                ? readRow(entry.Partition, key)
+                : null;
+
+            // A locked key has two values. If neither has the term, the key has changed, and the coordinator decides.
+            var isRanked = Rank(entry, record?.Siblings is [var only] ? only.Value : null, readVector);
+            isRanked |= Rank(entry, record?.Intent?.Next?.Value, readVector);
+            if (!isRanked) best.Offer(entry.Place.Name, entry.Floor);
+        }
+
+        return _read < _maxItems && HasUnread;
+    }
+
+    // One entry beyond the limit shows whether the limit has mattered.
+    private void SortAndTrim()
+    {
+        _entries.Sort(static (x, y) => x.Floor.CompareTo(y.Floor));
+        if (_entries.Count > _maxItems) _entries.RemoveRange(_maxItems + 1, _entries.Count - _maxItems - 1);
+    }
+
+    private bool Rank(Entry entry, Value? item, VectorReader? readVector)
+    {
+        var term = entry.Place.Term.Span;
+        Span<ulong> filters = stackalloc ulong[query.Filters.Length];
+        VectorLayout.FiltersOf(term, filters.Length).CopyTo(filters);
+        if (item is null || !IndexedValue.Has(item, term)) return false;
+        if (readVector?.Invoke(item, query.Exact!, _vector, filters) != true) return false;
+
+        // A term that has matched has raised the bar for others, so it must remain a candidate.
+        if (query.Accepts(term) == FilterResult.Yes || query.Exact!.Filter.Evaluate(filters) != FilterResult.No)
+            best.Offer(entry.Place.Name, scorer.DistanceOf(_vector));
+        return true;
+    }
+
+    private readonly record struct Entry(IndexPlace Place, PartitionId Partition, double Floor);
+}

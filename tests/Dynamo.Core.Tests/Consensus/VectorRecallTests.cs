@@ -1,0 +1,152 @@
+using System.Runtime.InteropServices;
+using Xunit.Abstractions;
+
+namespace Dynamo.Core.Tests;
+
+/// <summary>The results of one voter on data that is hard to quantize, compared with brute force.</summary>
+public sealed class VectorRecallTests(ITestOutputHelper output)
+{
+    private const int TopK = 10, Queries = 20;
+
+    private readonly Random _random = new(1);
+
+    [Theory]
+    [InlineData("topics", 128, 30_000, true)]
+    [InlineData("topics", 128, 9_000, false)]
+    [InlineData("groups", 128, 2_000, true)]
+    [InlineData("dominant", 128, 5_000, true)]
+    [InlineData("offset", 128, 5_000, true)]
+    public void Recall_is_high_on_clustered_data(string kind, int dimensions, int count, bool isCached)
+    {
+        var next = Distribution(kind, dimensions);
+        var voter = new Voter([.. Enumerable.Range(0, count).Select(_ => next())], VectorMetric.Cosine, isCached);
+        var (hits, items) = (0, 0);
+        for (var i = 0; i < Queries; i++)
+        {
+            var query = next();
+            var (found, work) = voter.Search(query);
+            hits += voter.BruteForce(query).Intersect(found).Count();
+            items += work.Items;
+            Assert.False(work.IsLimited);
+        }
+
+        var recall = (double)hits / (Queries * TopK);
+        output.WriteLine($"Recall {recall}, with {items / Queries} items read per search.");
+        Assert.InRange(recall, 0.98, 1);
+    }
+
+    [Theory]
+    [InlineData("topics", 128, 90_000, true)]
+    [InlineData("topics", 128, 90_000, false)]
+    [InlineData("topics", 384, 60_000, true)]
+    [InlineData("topics", 128, 500_000, true)]
+    public void Large_indexes_keep_their_recall(string kind, int dimensions, int count, bool isCached) =>
+        Recall_is_high_on_clustered_data(kind, dimensions, count, isCached);
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void A_stored_vector_finds_itself_among_near_duplicates(int metric)
+    {
+        var center = Gaussian(128, 1);
+        float[][] vectors = [.. Enumerable.Range(0, 500).Select(_ => Plus(center, Gaussian(128, 0.001)))];
+        var voter = new Voter(vectors, (VectorMetric)metric, isCached: true);
+        Assert.All(Enumerable.Range(0, 40), i => Assert.Equal(i, voter.Search(vectors[i]).Found[0]));
+    }
+
+    [Fact]
+    public void Easy_data_needs_few_items()
+    {
+        float[][] vectors = [.. Enumerable.Range(0, 12_000).Select(_ => Gaussian(128, 1))];
+        var voter = new Voter(vectors, VectorMetric.DotProduct, isCached: true);
+        Assert.InRange(voter.Search(Gaussian(128, 1)).Work.Items, TopK, 10 * TopK);
+    }
+
+    [Fact]
+    public void A_search_that_would_need_too_many_items_reports_its_limit()
+    {
+        var next = Distribution("offset", 4096);
+        var voter = new Voter([.. Enumerable.Range(0, 3_000).Select(_ => next())], VectorMetric.Cosine, isCached: true);
+        var (found, work) = voter.Search(next());
+        Assert.True(work is { IsLimited: true, Items: < 3_000 }, $"{work}");
+        Assert.Equal(TopK, found.Length);
+    }
+
+    private static float[] Plus(float[] x, float[] y) => [.. x.Zip(y, static (a, b) => a + b)];
+
+    private Func<float[]> Distribution(string kind, int dimensions)
+    {
+        // Two vectors of one topic have a cosine of 0.86.
+        (float[][] Centers, double Noise) shape = kind switch
+        {
+            "topics" => (Centers(3), 0.4),
+            "groups" => (Centers(8), 0.05),
+            "dominant" => ([[5, .. new float[dimensions - 1]]], 1),
+            _ => ([[.. Enumerable.Repeat(10f, dimensions)]], 1),
+        };
+        return () => Plus(shape.Centers[_random.Next(shape.Centers.Length)], Gaussian(dimensions, shape.Noise));
+
+        float[][] Centers(int count) => [.. Enumerable.Range(0, count).Select(_ => Gaussian(dimensions, 1))];
+    }
+
+    // The sum of three uniform numbers is normal enough. The vector has about the given length.
+    private float[] Gaussian(int dimensions, double length)
+    {
+        var (vector, scale) = (new float[dimensions], 2 * length / Math.Sqrt(dimensions));
+        foreach (ref var component in vector.AsSpan())
+            component = (float)((_random.NextDouble() + _random.NextDouble() + _random.NextDouble() - 1.5) * scale);
+        return vector;
+    }
+
+    /// <summary>A range of terms, whose items are their components.</summary>
+    private sealed class Voter
+    {
+        private readonly float[][] _vectors;
+        private readonly List<IndexRow> _rows = [];
+        private readonly VectorQuery _query;
+        private readonly VectorRange? _cache;
+
+        public Voter(float[][] vectors, VectorMetric metric, bool isCached)
+        {
+            _vectors = vectors;
+            _query = new VectorQuery("b", default, metric, [], [.. vectors[0]], TopK)
+            {
+                Exact = new ExactSearch("table/index", "e", [], VectorFilter.None),
+            };
+            _cache = isCached ? new VectorRange(_query, new VectorEntries(), static _ => { }) : null;
+            foreach (var (i, vector) in vectors.Index())
+            {
+                var (name, term) = (BitConverter.GetBytes(i), _query.Layout.Encode(default, [], vector));
+                _rows.Add(new IndexRow(new IndexPlace(term, name), default, 0, long.MaxValue));
+                _cache?.Add(name, 0, term);
+            }
+        }
+
+        public (int[] Found, SearchWork Work) Search(float[] vector)
+        {
+            var nearest = new NearestTerms(_query with { Vector = [.. vector] }, [true]);
+            if (_cache is null) nearest.Add(_rows);
+            else nearest.Add(_cache.Snapshot());
+            for (var hasMore = true; hasMore;) hasMore = nearest.Shortlist.Step(ReadRow, ReadVector);
+            return ([.. nearest.Best.Candidates.Select(static it => BitConverter.ToInt32(it.Name.Span))],
+                nearest.Shortlist.Work);
+        }
+
+        public IEnumerable<int> BruteForce(float[] vector)
+        {
+            var scorer = new VectorScorer(_query with { Vector = [.. vector] });
+            return Enumerable.Range(0, _vectors.Length).OrderBy(i => scorer.DistanceOf(_vectors[i])).Take(TopK);
+        }
+
+        private static bool ReadVector(Value item, ExactSearch search, Span<float> vector, Span<ulong> filters) =>
+            MemoryMarshal.Cast<byte, float>(IndexedValue.PayloadOf(item).Span).TryCopyTo(vector);
+
+        private Record ReadRow(PartitionId partition, Key key)
+        {
+            var i = BitConverter.ToInt32(key.Name);
+            var value = IndexedValue.Create([_rows[i].Place.Term.ToArray()], MemoryMarshal.AsBytes(_vectors[i].AsSpan()));
+            var dot = new Dot(new ReplicaId(new NodeId("n1"), 1), 1);
+            return Record.Empty.Put(VersionVector.Empty, new Sibling(dot, 0, value));
+        }
+    }
+}
