@@ -87,7 +87,8 @@ public sealed class HandoffSender(
 
         if (!reply.Durable) return;
         _pace.OnAcknowledged(now - sent.SentAt);
-        if (now - sent.SentAt > _maxLatency) _maxLatency = now - sent.SentAt;
+        // Only a process pause or a clock jump lets an acknowledgement overtake its timeout. That is not latency.
+        if (now <= TimeoutOf(sent) && now - sent.SentAt > _maxLatency) _maxLatency = now - sent.SentAt;
         _inFlight[reply.Id.Value] = sent with { IsRemoving = true };
         _delivered.Add(reply.Id.Value);
         _bytesDelivered += sent.Bytes;

@@ -55,6 +55,30 @@ public class HandoffSenderTests
     }
 
     [Fact]
+    public void A_lost_hint_is_sent_again_promptly_after_a_long_pause_of_the_sender()
+    {
+        var sender = SenderOf(hints: 1);
+        sender.OnWritten(_effects.List.OfType<Effect.Write>().Single().Id, WriteResult.Durable, _now, _effects);
+        _now += TimeSpan.FromHours(1);
+        Assert.True(Respond(sender));
+
+        var hint = new Hint(Owner, default, Key.Of("carts", "later"), new StoredRecord(Record.Empty, 1, 0), 2);
+        _store.Enqueue([new StoreChange.PutHint(hint)], static result => Assert.True(result.Ok));
+        sender.OnReachability(reachable: true, _now, _effects);
+        sender.OnWritten(_effects.List.OfType<Effect.Write>().Single().Id, WriteResult.Durable, _now, _effects);
+        Assert.Single(_effects.List.OfType<Effect.Send>());
+        _effects.Clear();
+
+        for (var limit = _now + TimeSpan.FromMinutes(1); _now < limit; _now += TimeSpan.FromMilliseconds(100))
+        {
+            sender.OnTime(_now, _effects);
+            Respond(sender);
+        }
+
+        Assert.Equal(0, _store.HintCount(Owner));
+    }
+
+    [Fact]
     public void Other_events_do_not_postpone_a_pending_removal()
     {
         var sender = SenderOf(hints: 1);
