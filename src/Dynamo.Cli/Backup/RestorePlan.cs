@@ -77,7 +77,8 @@ internal sealed class RestorePlan(string folder, bool isWholeCluster, bool allow
         var marked = BackupSet.NewerThan(folder);
         _isInSnapshot = snapshot?.Includes(manifest) == true && (others.Count > 0 || marked.Length == 0);
         var newer = others.Where(other => other.TakenAt > manifest.TakenAt || marked.Contains(other.Node)
-            || snapshot?.Includes(other) == true).Select(static other => other.Node).ToList();
+            || snapshot?.Includes(other) == true || (!_isInSnapshot && HasLaterEpoch(other)))
+            .Select(static other => other.Node).ToList();
         if (!_isInSnapshot)
         {
             OpenNewer(newer, marked);
@@ -92,6 +93,25 @@ internal sealed class RestorePlan(string folder, bool isWholeCluster, bool allow
             _remarks.Add("No other node's backup is beside this one, so it was not compared with them. If any is from "
                 + "another run, keys that were deleted between the runs can return.");
         }
+    }
+
+    // A member whose votes have moved to fallbacks has the oldest rows, even if its backup is the latest.
+    private bool HasLaterEpoch(BackupManifest other)
+    {
+        if (_groups.Count == 0) return false;
+        try
+        {
+            using var store = BackupMetadata.Open(Path.Combine(_parent, other.Node), keyFile);
+            return BackupMetadata.GroupsOf(store, other.Node).Any(group =>
+                EpochOf(group.Value) > EpochOf(_groups.GetValueOrDefault(group.Key)));
+        }
+        catch (Exception fault) when (fault is StorageOpenException or SqliteFailure)
+        {
+            _remarks.Add($"The backup of {other.Node} cannot be read, so it was not compared. {fault.Message}");
+            return false;
+        }
+
+        static int? EpochOf(BackedUpVoter? voter) => voter?.State.Report.Configuration.Epoch;
     }
 
     // Directories with other names, such as node1-monday and node2-friday, need not be meant as one set.

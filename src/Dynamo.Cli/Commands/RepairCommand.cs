@@ -28,7 +28,8 @@ internal static class RepairCommand
           dynamo repair --json          print one JSON object per node at the end
 
         Exit codes:
-          0  every node has finished (with --no-wait: started), every row is intact, and every comparison succeeded
+          0  every node has finished (with --no-wait: started), every comparison succeeded, and every row is intact,
+             except that a node before 0.9.0 cannot verify its rows
           1  rows are unreadable or still corrupt, a comparison failed, an unreachable replica was skipped, or a
              consistent type is incomplete
           3  a node did not respond

@@ -112,7 +112,7 @@ internal static class StatusCommand
         foreach (var line in tables.Lines()) terminal.Text.WriteLine(line);
         if (EncryptionChecks.OfCluster(health.Reports) is { } encryption)
             terminal.Text.WriteLine($"{encryption.Sentence} {encryption.Advice}".TrimEnd());
-        terminal.Text.WriteLine(SafetySummary(problems));
+        terminal.Text.WriteLine($"{SafetySummary(problems)} {TerminalText.Escape(health.Caution ?? "")}".TrimEnd());
         if (actions.Count == 0)
             terminal.Text.WriteLine(health.IsRingChanging ? "Wait for the membership change." : "Nothing to do.");
         for (var i = 0; i < actions.Count; i++) terminal.Text.WriteLine($"{i + 1}. {actions[i]}");

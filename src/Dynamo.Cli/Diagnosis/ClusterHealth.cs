@@ -17,6 +17,9 @@ internal sealed record ClusterHealth(
     // An unresponsive node must not hold up the others.
     private static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(5);
 
+    /// <inheritdoc cref="SafetyClient.Caution"/>
+    public string? Caution { get; private init; }
+
     public IReadOnlyList<(string Name, JsonNode? Report)> Reports =>
         [.. Rows.Select(static row => (row.Member.Name, (JsonNode?)row.Report))];
 
@@ -50,7 +53,10 @@ internal sealed record ClusterHealth(
         if (tables.Error is not null && problems?.Any(static problem => problem.EndangersKeys) == false)
             tables = await TableNotes.Read(node, cancel);
         var isSurveyed = problems?.Any(static problem => problem.Is(SafetyProblemKind.Unverified)) == false;
-        return new(cluster, rows, problems, tables.During(safety.TableOutage, isSurveyed), safety.TableOutage);
+        return new(cluster, rows, problems, tables.During(safety.TableOutage, isSurveyed), safety.TableOutage)
+        {
+            Caution = safety.Caution,
+        };
     }
 
     private static async Task<MemberReport> Query(

@@ -33,6 +33,9 @@ internal sealed class SafetyClient(NodeClient node, NodeAccess? access)
     /// <summary>The <c>table_outage</c> of the last survey, or null if it had none.</summary>
     public JsonNode? TableOutage { get; private set; }
 
+    /// <summary>The <c>caution</c> of the last survey, or null if it had none.</summary>
+    public string? Caution { get; private set; }
+
     /// <summary>Returns the body of a successful response, or null if no member has the endpoint.</summary>
     /// <exception cref="CommandFailure">The node does not respond, or reports an error or an unmet condition.</exception>
     public async Task<string?> Get(string path, CancellationToken cancel)
@@ -125,6 +128,7 @@ internal sealed class SafetyClient(NodeClient node, NodeAccess? access)
             if (await Get(ReportPath, cancel) is not { } body) return null;
             var report = JsonNode.Parse(body);
             TableOutage = report?["table_outage"];
+            Caution = report?["caution"]?.ToString();
             var problems = report?["problems"] as JsonArray ?? throw new JsonException("it has no problems");
             return node.Deserialize<List<SafetyFinding>>(problems, ReportPath);
         }
@@ -140,7 +144,8 @@ internal sealed record SafetyFinding(string Kind, string Message, string Remedy,
 {
     /// <summary>Whether the problem may last until an operator intervenes.</summary>
     public bool NeedsOperator => Is(SafetyProblemKind.MajorityLost) || Is(SafetyProblemKind.Damaged)
-        || Is(SafetyProblemKind.UnmergedRows) || Is(SafetyProblemKind.Unresponsive) || Is(SafetyProblemKind.Unverified);
+        || Is(SafetyProblemKind.UnmergedRows) || Is(SafetyProblemKind.Unresponsive) || Is(SafetyProblemKind.Unverified)
+        || Is(SafetyProblemKind.MoveStalled);
 
     /// <summary>Whether keys are unavailable, or may be.</summary>
     public bool EndangersKeys =>

@@ -94,4 +94,5 @@ internal enum HealingRule
     ProjectDisks,
     RecheckDisks,
     AwaitFallback,
+    AwaitVoters,
 }

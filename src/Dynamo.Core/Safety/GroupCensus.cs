@@ -24,6 +24,10 @@ internal sealed class GroupCensus
     /// <summary>Whether a member keeps rows that a forced merge has missed.</summary>
     public bool HasUnmergedRows => _replies.Values.Any(reply => reply.IsUnmerged(_offset));
 
+    /// <summary>The voters whose copy of the group makes no progress.</summary>
+    public IEnumerable<NodeId> Stalled =>
+        Latest.Nodes.Where(node => _replies.GetValueOrDefault(node)?.Reports[_offset].Fault == GroupFault.Stalled);
+
     /// <summary>Whether enough voters have confirmed that they serve requests.</summary>
     public bool HasMajority => Latest.Nodes.Count(IsHeldBy) >= Latest.Majority;
 

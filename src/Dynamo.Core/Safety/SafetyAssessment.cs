@@ -75,6 +75,7 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
         _shared.AddGroup(group, owners, voter => group.IsHeldBy(voter) && !behind.Contains(voter)
             && !Unknown.Contains(voter) && !_damaged.Contains(voter) && !_notServing.Contains(voter));
         if (group.HasUnmergedRows) Count(Kind.UnmergedRows, type);
+        foreach (var voter in group.Stalled) Count(Kind.MoveStalled, type, voter);
 
         // Without a majority there is nothing to catch up with.
         foreach (var voter in group.HasMajority ? behind : []) Count(Kind.CatchingUp, type, voter);
@@ -145,7 +146,7 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
     {
         Kind.NoMajority => _shared.InUnavailableGroups,
         Kind.Unresponsive or Kind.Refilling or Kind.HintsPending or Kind.GroupsMissing or Kind.Damaged
-            or Kind.NotServing or Kind.CatchingUp or Kind.ReplicasDiffer or Kind.NotCompared =>
+            or Kind.NotServing or Kind.CatchingUp or Kind.ReplicasDiffer or Kind.NotCompared or Kind.MoveStalled =>
             _shared.NeededWithout(problem.Node),
         _ => null,
     };
@@ -229,6 +230,9 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
             Kind.UnmergedRows => (
                 $"A node keeps rows of {type} in {partitions} that an accepted loss did not merge.",
                 "Replace no disk before you have followed the advice of 'dynamo status'."),
+            Kind.MoveStalled => (
+                $"{node} makes no progress in copying the consistent type {type} in {partitions}.",
+                "Check its disk and its connections; 'dynamo status' names its sources."),
             Kind.GroupsMissing => ($"{node} lacks the keys of the consistent type {type} in {partitions}.", Wait),
             _ => ($"The consistent type {type} is moving to new owners in {partitions}.", Wait),
         };

@@ -143,6 +143,9 @@ internal enum SafetyProblemKind
     /// <summary>A member has not compared its store since it started empty, or since an n_val was raised.</summary>
     Refilling,
 
+    /// <summary>A member's copies of groups are making no progress.</summary>
+    MoveStalled,
+
     /// <summary>A member is not an active voter in groups that it owns.</summary>
     GroupsMissing,
 

@@ -4,7 +4,7 @@ namespace Dynamo.Http;
 internal static class SafetyEndpoints
 {
     private const string PartialCaution =
-        " Hot keys prevented a full comparison, so run 'dynamo repair' before you replace a disk.";
+        "Hot keys prevented a full comparison, so run 'dynamo repair' before you replace a disk.";
 
     /// <summary>Handles GET /admin/safety, which returns the whole report.</summary>
     public static async Task Report(HttpRequestContext ctx)
@@ -13,6 +13,7 @@ internal static class SafetyEndpoints
         await HttpResponses.JsonObject(ctx, json =>
         {
             json.WriteBoolean("safe_to_stop", !report.ObstaclesToStop().Any());
+            if (report.IsPartial) json.WriteString("caution", PartialCaution);
             json.WriteObjects("nodes", report.Nodes, node =>
             {
                 json.WriteString("name", node.Name);
@@ -55,7 +56,7 @@ internal static class SafetyEndpoints
                 ? JointStop.Obstacles(report, ctx.Node.View(), nodes, allowDowntime == true)
                 : report.ObstaclesToStop(nodes.FirstOrDefault(), allowDowntime == true),
             $"It is safe to stop {(nodes is [] ? "any one node" : string.Join(", ", nodes))}."
-                + Caution(report.UncheckedFounder, nodes) + (report.IsPartial ? PartialCaution : "")));
+                + Caution(report.UncheckedFounder, nodes) + (report.IsPartial ? $" {PartialCaution}" : "")));
 
         static string Caution(NodeId founder, NodeId[] nodes) => !nodes.Contains(founder) ? ""
             : $" {(nodes.Length == 1 ? "It" : founder.Name)} is the only initial member: start it with an empty data "

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Dynamo.Core;
 using Dynamo.Embedded;
 
@@ -15,12 +16,7 @@ public sealed class HealedClusterTests : ClusterRestoreFixture
         var cluster = await StartWithType(nodes: 5, Settings);
         await Eventually("the keys are written", () => WriteAll(cluster, "old"));
         var backups = await Backup(cluster);
-        foreach (var node in (string[])["node4", "node5"])
-        {
-            cluster.Kill(node);
-            await Eventually($"{node} is healed", async () => (await Run(cluster, "status --json")).Text
-                .Split("\"healed\"").Skip(1).Any(finding => finding.Split("cause")[0].Contains(node)));
-        }
+        foreach (var node in (string[])["node4", "node5"]) await KillAndHeal(cluster, node);
 
         await Eventually("the keys are written", () => WriteAll(cluster, "new"));
 
@@ -36,6 +32,32 @@ public sealed class HealedClusterTests : ClusterRestoreFixture
     }
 
     [Fact]
+    public async Task A_late_backup_of_a_member_that_is_out_brings_no_deleted_key_back()
+    {
+        var cluster = await StartWithType(nodes: 4, FastReaping with { HealAfter = Settings.HealAfter });
+        await Eventually("the keys are written", () => WriteAll(cluster, "old"));
+        var stale = Path.Combine(await Backup(cluster, "before"), "node4");
+        await KillAndHeal(cluster, "node4");
+        foreach (var key in Names.Select(static name => Key.Of(Consistent, name)))
+            Assert.IsType<Stored>(await cluster["node1"].WriteIf(key, null, WriteCondition.None));
+        await Eventually("the tombstones are reaped", () => cluster.Nodes.Take(3).All(static node =>
+            node.Port.Reading().Held.Tombstones == 0));
+        var backups = await Backup(cluster, exitCode: 1);
+        Directory.Move(stale, Path.Combine(backups, "node4"));
+        Downgrade(backups);
+
+        // The member is backed up last, while it is still isolated.
+        var path = Path.Combine(backups, "node4", "manifest.json");
+        var manifest = JsonNode.Parse(File.ReadAllText(path))!;
+        manifest["taken_at"] = DateTime.UtcNow;
+        File.WriteAllText(path, manifest.ToJsonString());
+        var output = await RestoreAll(cluster, backups);
+
+        Assert.Equal([""], (await ReadAll(cluster, Consistent)).Distinct());
+        Assert.Contains("left out", output[3]);
+    }
+
+    [Fact]
     public async Task Status_reports_a_pause_until_healing_is_resumed()
     {
         var cluster = await Start("shop", nodes: 3, settings: Settings);
@@ -48,6 +70,13 @@ public sealed class HealedClusterTests : ClusterRestoreFixture
         await Eventually("the pause has ended", async () => !await IsPaused());
 
         async Task<bool> IsPaused() => (await Run(cluster, "status")).Text.Contains("paused for another 4 hours");
+    }
+
+    private static Task KillAndHeal(EmbeddedCluster cluster, string node)
+    {
+        cluster.Kill(node);
+        return Eventually($"{node} is healed", async () => (await Run(cluster, "status --json")).Text
+            .Split("\"healed\"").Skip(1).Any(finding => finding.Split("cause")[0].Contains(node)));
     }
 
     private static Task<ToolRun> Run(EmbeddedCluster cluster, string command, params string[] arguments) =>

@@ -56,10 +56,12 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
     private bool AwaitsOwner => group.MovesGradually && MayDefer && Current.Voters.Any(voter =>
         voters.IdOf(voter.Node) == voter.Id && group.Peers.IsCopying(voter.Node) && group.Owners.Contains(voter.Node));
 
-    // A returning owner clears its rows, which are the third copy until its fallback is active.
+    // A returning owner clears its rows, which are the third copy until its fallback is active. It cannot vote
+    // meanwhile, so the group needs the voters that stay.
     private bool AwaitsFallback => group.Owners.Any(owner => Node.View.Out.IsReturning(owner) && group.Awaits(owner))
-        && MayDefer && Current.Voters.Any(voter => voters.IdOf(voter.Node) == voter.Id && !IsActive(voter.Node))
-        && Node.View.Out.Obeys(HealingRule.AwaitFallback);
+        && MayDefer && Current.Voters.Any(voter => Node.IsReachable(voter.Node)
+            ? voters.IdOf(voter.Node) == voter.Id && !IsActive(voter.Node) && Obeys(HealingRule.AwaitFallback)
+            : group.Owners.Contains(voter.Node) && Obeys(HealingRule.AwaitVoters));
 
     // A repair cannot wait. Without redirects, nor can a group whose owners are no majority of its voters.
     private bool MayDefer => Current.Epoch >= Math.Max(1, _minEpoch) && !_areRoundsRunningOut
@@ -205,6 +207,8 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
         return Current.Epoch < Math.Max(1, _minEpoch) || _areRoundsRunningOut || owners.Length != Current.Voters.Length
             || Current.Voters.Any(voter => !owners.Contains(voter.Node) || MustRejoin(voter));
     }
+
+    private bool Obeys(HealingRule rule) => Node.View.Out.Obeys(rule);
 
     private bool IsActive(NodeId voter) => voter == Node.Self || group.Peers.IsActive(voter);
 

@@ -77,7 +77,8 @@ internal sealed class InFlightCommit(CoordinatingNode node, RequestOrigin origin
     private TransactionToken RentSession() => request.Actions.FirstOrDefault(static action =>
         action.Kind != ActionKind.Check && action.Key.Bucket == TableType.CatalogBucket) is { } definition
         ? Node.Transactions.RentBeside(definition.Key, Node.View!.Ring)
-        : Node.Transactions.Rent(Type, Node.View!, Now);
+        : Node.Transactions.Rent(Type, Node.View!, Now)
+            ?? Node.Transactions.RentBeside(request.Actions[0].Key, Node.View!.Ring);
 
     // Heartbeats end at the deadline, so that a coordinator which makes no progress cannot keep its locks.
     private void ScheduleHeartbeat() =>

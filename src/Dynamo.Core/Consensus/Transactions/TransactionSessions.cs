@@ -35,15 +35,15 @@ internal sealed class TransactionSessions(NodeSettings settings, ulong entropy)
     }
 
     /// <summary>Returns the next token of an idle session, or of a new one, whose record is reachable.</summary>
-    public TransactionToken Rent(string type, ClusterView view, Instant now)
+    /// <returns>Null if it finds no such record.</returns>
+    public TransactionToken? Rent(string type, ClusterView view, Instant now)
     {
         // Recovery may be finishing a record that is no longer remembered, which would abort the next attempt.
         Rotate(now);
         while (_idle.TryGetValue(type, out var idle) && idle.TryPop(out var next))
         {
             var key = next.RecordKey(type);
-            if ((_recent.ContainsKey(key) || _older.ContainsKey(key)) && HasMajority(GroupOwners.Of(view, key)))
-                return next;
+            if ((_recent.ContainsKey(key) || _older.ContainsKey(key)) && IsAvailable(key)) return next;
         }
 
         // A commit is fastest if this node proposes its record.
@@ -51,13 +51,18 @@ internal sealed class TransactionSessions(NodeSettings settings, ulong entropy)
         for (var attempt = 0; attempt < MaxNameAttempts; attempt++)
         {
             var token = NewToken();
-            var owners = GroupOwners.Of(view, token.RecordKey(type));
-            if (!HasMajority(owners)) continue;
-            if (owners[0] == view.Self) return token;
+            var key = token.RecordKey(type);
+            if (!IsAvailable(key)) continue;
+            if (GroupOwners.Of(view, key)[0] == view.Self) return token;
             reachable = token;
         }
 
-        return reachable ?? NewToken();
+        return reachable;
+
+        // A group that had lost its majority before its owners went out has not moved to their fallbacks.
+        bool IsAvailable(Key record) => HasMajority(GroupOwners.Of(view, record))
+            && (view.Out.IsEmpty || HasMajority(
+                view.Ring.PreferenceList(view.Ring.PartitionOf(record), view.PropertiesOf(record.Bucket).NVal)));
 
         bool HasMajority(ImmutableArray<NodeId> owners) => 2 * owners.Count(view.IsReachable) > owners.Length;
     }

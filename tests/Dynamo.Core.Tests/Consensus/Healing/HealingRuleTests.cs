@@ -16,6 +16,7 @@ public sealed class HealingRuleTests
         [HealingRule.ProjectDisks] = StartsWithNearlyFullDisks,
         [HealingRule.RecheckDisks] = MovesToFullDisk,
         [HealingRule.AwaitFallback] = ClearsThirdCopy,
+        [HealingRule.AwaitVoters] = ReturnsBesideDeadVoter,
     };
 
     public static TheoryData<string> Rules => [.. Enum.GetNames<HealingRule>().Skip(1)];
@@ -158,6 +159,21 @@ public sealed class HealingRuleTests
         c.Cluster.Start(owner);
         c.Run(90);
         return c.Nodes.Count(node => c.Store.RowAt(node).HasContent) < 3;
+    }
+
+    private static bool ReturnsBesideDeadVoter(HealingRule bug)
+    {
+        var c = new HealingCluster(bug: bug);
+        var (owner, other) = (c.Store.Owners[2], c.Store.Owners[1]);
+        c.KillAndWait(owner);
+        Assert.IsType<Stored>(c.Pause(3600));
+        c.KillAndWait(other);
+        c.Cluster.Start(owner);
+        c.Run(90);
+        var hasReturned = c.Groups[0].Nodes.Contains(owner);
+        c.Cluster.Start(other);
+        c.Store.RunUntil(() => c.Groups[0].Nodes.Contains(owner));
+        return hasReturned;
     }
 
     private static bool IsUnblocked(HealingCluster c, string reason)

@@ -224,6 +224,25 @@ public sealed class HealingTests
     }
 
     [Fact]
+    public void A_transaction_avoids_the_groups_that_lost_their_majority_before_they_could_heal()
+    {
+        var c = new HealingCluster(nodes: 6);
+        var dead = c.Store.Owners.Take(2).ToList();
+        c.KillAndWait(dead);
+        Assert.All(dead, node => Assert.True(c.Cluster.Machine(c.Up[0]).View!.Out.IsOut(node)));
+        var key = c.Keys.First(key => !c.Cluster.Owners(key).Intersect(dead).Any());
+
+        // A node chooses another record after each restart.
+        var commit = new CommitRequest([new TransactionAction(key, ActionKind.Put, Value: new Value())]);
+        for (var round = 0; round < 8; round++)
+        {
+            Assert.All(c.Up, node => Assert.IsType<Committed>(c.Cluster.Execute(node, commit)));
+            c.Store.Restart(c.Up[round % c.Up.Count]);
+            c.Run(5);
+        }
+    }
+
+    [Fact]
     public void A_stalled_move_is_reported_and_restarted()
     {
         var c = new HealingCluster(nodes: 4);
@@ -240,6 +259,7 @@ public sealed class HealingTests
         c.Cluster.Kill(c.Store.Owners[0]);
         c.Run(300);
         Assert.Equal("move_stalled", Assert.Single(c.Cluster.Findings(fallback, GroupFindings.Component)).Check);
+        Assert.Contains(Survey(c).Problems, p => p.Kind == SafetyProblemKind.MoveStalled && p.Node == fallback);
 
         c.Run(GroupGauge.StallTime.TotalSeconds);
 
