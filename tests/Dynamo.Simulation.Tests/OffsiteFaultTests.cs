@@ -155,6 +155,19 @@ public sealed class OffsiteFaultTests(ITestOutputHelper output)
     });
 
     [Fact]
+    public void Pruning_keeps_archived_restore_points_unless_their_tables_are_abandoned() => Run(async () =>
+    {
+        for (var i = 0; i < 4; i++) await _operator.Protect();
+        var timeline = await Service.Offsite.Open((await Status()).Timeline!, default);
+        var first = (await timeline.ListCommits())[0].Manifest();
+        Bucket.Archived.UnionWith(Bucket.Objects.Keys.Where(key => key.EndsWith(first, StringComparison.Ordinal)));
+
+        var error = await Assert.ThrowsAsync<OffsiteException>(() => OffsitePruning.Run(timeline, DateTimeOffset.MaxValue));
+        Assert.Contains("--abandon-tables", error.Message);
+        Assert.NotEqual(0, (await OffsitePruning.Run(timeline, DateTimeOffset.MaxValue, abandonsTables: true)).Points);
+    });
+
+    [Fact]
     public void Pruning_spares_the_point_of_a_running_restore() => Run(async () =>
     {
         await _operator.Protect();

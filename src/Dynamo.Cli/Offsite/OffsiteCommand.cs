@@ -230,6 +230,7 @@ internal sealed partial class OffsiteCommand(Session session)
                 EnablesTtl = parse.GetValue(ttl),
                 SkipsUnprotected = parse.GetValue(skip),
             };
+            await RequireLocationOnMembers(node, parse, cancel);
             var begun = await node.Tables.Offsite<OffsiteRestoreState>(request.Operation(), cancel, request);
             var done = await Follow(node, begun!, cancel);
             var damaged = done.Damaged ?? [];
@@ -248,6 +249,29 @@ internal sealed partial class OffsiteCommand(Session session)
                 "To protect these tables, run 'dynamo offsite start' and 'dynamo offsite wait'.");
         });
         return command;
+    }
+
+    // Any member can be the one that has to run the restore, which would then never begin.
+    private async Task RequireLocationOnMembers(NodeClient node, ParseResult parse, CancellationToken cancel)
+    {
+        var cluster = await node.Json<ClusterResponse>("/admin/cluster", cancel);
+        var members = new MemberConnector(node, cluster.Self, cluster.Id, session.Access(parse));
+        foreach (var member in cluster.Members.Where(member => member.Name != cluster.Self))
+        {
+            try
+            {
+                using var client = (await members.Connect(member.Name, member.Url, null, cancel)).Client;
+                if (await client.Tables.Offsite<OffsiteSummary>("DescribeOffsite", cancel) is not null) continue;
+            }
+            catch (CommandFailure)
+            {
+                // A member that is down runs nothing.
+                continue;
+            }
+
+            throw new CommandFailure(
+                ExitCode.Failure, $"{member.Name} has no dynamo.offsite.location. Set it on every node.");
+        }
     }
 
     private async Task<OffsiteRestoreState> Follow(NodeClient node, OffsiteRestoreState state, CancellationToken cancel)

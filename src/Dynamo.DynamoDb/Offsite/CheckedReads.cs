@@ -29,7 +29,10 @@ internal static class CheckedReads
             }
             catch (ObjectStoreException error) when (error.Fault == ObjectFault.Archived)
             {
-                throw new DamagedObjectException(store, key, "in an archive storage class, and must be restored there");
+                throw new DamagedObjectException(store, key, "in an archive storage class, and must be restored there")
+                {
+                    IsArchived = true,
+                };
             }
         }
 
@@ -62,6 +65,9 @@ internal sealed class DamagedObjectException(IObjectStore store, string key, str
 {
     /// <summary>The ids of the restored tables that need the object, or null for all.</summary>
     public IReadOnlyCollection<string>? TableIds { get; set; }
+
+    /// <summary>Whether the object is intact as far as is known, but has to be retrieved from an archive.</summary>
+    public bool IsArchived { get; init; }
 
     /// <summary>The round in the object's name, or 0. No earlier commit depends on the object.</summary>
     public long Round => key.Split('/', '-') is [_, "data" or "commits", var round, ..]

@@ -42,8 +42,12 @@ internal sealed record DroppedTable(string Id, string Name, OffsiteCommit Point)
             {
                 return name is null ? null : await timeline.GetJson<T>(name);
             }
-            catch (DamagedObjectException)
+            catch (DamagedObjectException damage)
             {
+                if (damage.IsArchived)
+                    throw new OffsiteException("Nothing was deleted, because older backups may have the last copy of a "
+                        + $"table. {damage.Message} --abandon-tables skips this check.");
+
                 // Nothing can be restored from this point.
                 return null;
             }
