@@ -39,6 +39,8 @@ internal static class TableMetrics
             static trigger => trigger.LagSeconds),
         PerTrigger("dynamo_trigger_failing", "", "1 if a trigger is failing, has stopped or cannot be checked.",
             static trigger => trigger is { Error: null } or { State: TriggerSummary.Paused } ? 0 : 1),
+        PerTrigger("dynamo_trigger_dead_letters", "", "Records that a trigger has stored as dead letters.",
+            static trigger => trigger.DeadLetters),
         Offsite("dynamo_offsite_restore_point_age_seconds", "s", "Age of the newest restore point or new timeline.",
             static status => status.SecondsSince(status.RestorePoint ?? status.StartedAt)),
         Offsite("dynamo_offsite_image_age_seconds", "s", "Age of the newest image, or of a timeline that needs one.",

@@ -22,6 +22,9 @@ internal sealed record TriggerSummary(string Table, string Name, TriggerOptions 
     public IReadOnlyList<string> BlockedAt { get; init; } = [];
 
     public long DeadLetters { get; init; }
+
+    /// <summary>The age of the latest dead letter, or null if there is none.</summary>
+    public double? LastDeadLetterSeconds { get; init; }
 }
 
 /// <summary>The settings of a stream trigger. They are stored in its table's definition.</summary>

@@ -35,7 +35,7 @@ internal sealed class MockHandler(WebApplication app) : IAsyncDisposable
     private async Task Serve(HttpContext http)
     {
         var batch = await http.Request.ReadFromJsonAsync<JsonElement>();
-        foreach (var record in batch.GetProperty("Records").EnumerateArray()) Records.Enqueue(record);
+        foreach (var record in batch.GetProperty(nameof(Records)).EnumerateArray()) Records.Enqueue(record);
         await Respond(http);
     }
 }

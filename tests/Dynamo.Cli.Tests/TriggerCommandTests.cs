@@ -13,6 +13,9 @@ public sealed class TriggerCommandTests : TableCopyFixture
         await CreateFilled(cluster);
         await cluster.CreateTrigger(Orders, "index", new(handler.Url));
         Exits(0, await Trigger("create", "--to", handler.Url));
+        Exits(0, await Trigger("pause"));
+        Assert.Contains("exists, but is paused", Exits(1, await Trigger("create", "--to", handler.Url)).Error);
+        Exits(0, await Trigger("resume"));
         Exits(0, await Trigger("update", "--events", "REMOVE,MODIFY"));
         Assert.Contains("other settings", Exits(1, await Trigger("create", "--to", handler.Url)).Error);
         Assert.Contains("own port", Exits(1, await Trigger("update", "--to", cluster.DynamoDbUrl)).Error);

@@ -77,6 +77,7 @@ public sealed class TriggerTests
         var letter = Assert.Single((await Cluster.Insist("Scan", new { TableName = "failed" })).Body.List("Items"));
         Assert.Equal($"{Poison}-h0", letter.Text("Keys", "M", "pk", "S"));
         Assert.Equal(1, Number(await handler.Status(), "dead_letters"));
+        Assert.InRange(Number(await handler.Status(), "last_dead_letter_seconds"), 0, 600);
         var loop = await Cluster.Call("CreateTrigger", new SimulatedHandler(Cluster, "failed", "loop").Request());
         Assert.Contains("is a dead-letter table", $"{loop}");
     });

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Dynamo.Cli.Http;
 using Dynamo.Core;
 using Dynamo.Telemetry;
 
@@ -109,6 +110,17 @@ internal sealed class TriggerCommand(Session session)
         if (trigger.BlockedAt is not []) yield return $"  blocked at {string.Join(", ", trigger.BlockedAt)}";
     }
 
+    // Repeating a create succeeds, and leaves the trigger as it is.
+    private static async Task RequireRunning(NodeClient node, string? table, string? name, CancellationToken cancel)
+    {
+        var request = new JsonObject { ["TableName"] = table };
+        var triggers = (await node.Tables.Administer<List<TriggerSummary>>("ListTriggers", request, cancel))!;
+        if (triggers.Find(trigger => trigger.Name == name && !trigger.TableDeleted) is
+            { State: TriggerSummary.Paused or TriggerSummary.Stopped } idle)
+            throw new CommandFailure(
+                ExitCode.Failure, $"The trigger {name} exists, but is {idle.State}. See 'dynamo trigger list'.");
+    }
+
     private DocumentedCommand Change(
         string verb, string operation, string summary, string done, string example, params Member[] members)
     {
@@ -121,6 +133,7 @@ internal sealed class TriggerCommand(Session session)
             var request = new JsonObject { ["TableName"] = table, ["TriggerName"] = name };
             foreach (var member in members) member.Write(parse, request);
             await node.Tables.Administer<bool>(operation, request, cancel);
+            if (verb == "create") await RequireRunning(node, table, name, cancel);
             if (session.WantsJson(parse)) session.Terminal.Json(new { table, name });
             else session.Terminal.Text.WriteLine($"{done} the trigger {name} of {table}.");
             return ExitCode.Success;

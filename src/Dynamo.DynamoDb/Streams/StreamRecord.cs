@@ -56,7 +56,7 @@ internal sealed class StreamRecord
         Write(json, "Keys", _keys);
         Write(json, "NewImage", _new);
         Write(json, "OldImage", _old);
-        json.WriteString("SequenceNumber", SequenceNumber);
+        json.WriteString("SequenceNumber"u8, SequenceNumber);
         json.WriteNumber("SizeBytes", Size);
         json.WriteString("StreamViewType", _stream.Definition.ViewType);
         json.WriteEndObject();

@@ -96,7 +96,8 @@ internal sealed class ShardDelivery(TriggerJob job, TableStream stream, TriggerD
             try
             {
                 await DeadLetters.Store(Service, stream.Table.Name, trigger, record, error);
-                return (1, Cursor with { Failure = null, DeadLetters = Cursor.DeadLetters + 1 });
+                var counted = Cursor with { DeadLetters = Cursor.DeadLetters + 1 };
+                return (1, counted with { Failure = null, LastDeadLetterAt = Service.Time.GetUtcNow() });
             }
             catch (ApiException failure)
             {

@@ -11,6 +11,8 @@ internal sealed record TriggerCursor(ShardIterator At)
 
     public long DeadLetters { get; init; }
 
+    public DateTimeOffset? LastDeadLetterAt { get; init; }
+
     /// <summary>The version that was read, for a compare-and-set.</summary>
     [JsonIgnore]
     public ReadOnlyMemory<byte> Context { get; init; }

@@ -93,6 +93,7 @@ internal static class TriggerStatus
             LagSeconds = lag,
             BlockedAt = failures.ConvertAll(static failure => failure.SequenceNumber),
             DeadLetters = cursors.Sum(static cursor => cursor.DeadLetters),
+            LastDeadLetterSeconds = (store.Time.GetUtcNow() - cursors.Max(static c => c.LastDeadLetterAt))?.TotalSeconds,
         };
     }
 

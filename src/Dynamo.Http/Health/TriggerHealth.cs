@@ -7,7 +7,7 @@ namespace Dynamo.Http;
 /// <summary>The health check of stream triggers.</summary>
 internal static class TriggerHealth
 {
-    private const double MaxLagSeconds = 60, MaxPausedLagSeconds = 86_400;
+    private const double MaxLagSeconds = 60, MaxPausedLagSeconds = 86_400, RecentDeadLetterSeconds = 3_600;
 
     public static IEnumerable<HealthFinding> Of(JsonObject listing) =>
         HealthJson.Each(listing["triggers"]).Select(FindingOf).OfType<HealthFinding>();
@@ -28,6 +28,10 @@ internal static class TriggerHealth
                 "trigger_ended"),
             TriggerSummary.Paused => Finding(
                 lag > MaxPausedLagSeconds ? Warning : Note, $"is paused, and {lag:0} s behind.", $"Run '{resume}'."),
+            _ when !(lag > MaxLagSeconds) && (double?)trigger["last_dead_letter_seconds"] < RecentDeadLetterSeconds =>
+                Finding(
+                    Warning, $"has given up on {trigger["dead_letters"]} records, the latest within the last hour.",
+                    $"See the table {trigger["options"]?["dead_letter_table"]}.", "trigger_dead_letters"),
             TriggerSummary.Failing => Finding(
                 lag > MaxLagSeconds ? Warning : Note, $"is failing, and {lag:0} s behind. {error}",
                 "See 'dynamo trigger list'."),
