@@ -49,6 +49,8 @@ public sealed class TableCommandTests : TableCopyFixture
                 @"1   [true, null, {'n': <<1, 2>>}, base64:AQ==]  'it''s [red]\n'", "(1 item)", "",
             ],
             Exits(0, await Run("sql", "SELECT * FROM orders;")).Text.Split('\n'));
+        Exits(0, await Run("sql", $"INSERT INTO orders VALUE {{'sk': 2, 'e': [{string.Join(", ", Enumerable.Range(1, 99))}]}}"));
+        Assert.Contains("2   [1, 2, 3, ... 96 more]\n", Exits(0, await Run("sql", "SELECT * FROM orders WHERE sk = 2")).Text);
         var updated = await Run("sql", "UPDATE orders SET Paid = 5 WHERE sk = 1 RETURNING MODIFIED NEW *", "--json");
         Assert.Equal("{\"Paid\":{\"N\":\"5\"}}\n", Exits(0, updated).Text);
         Assert.Contains("Use --limit.", Exits(2, await Run("sql", "SELECT * FROM orders LIMIT 1")).Error);

@@ -152,7 +152,7 @@ internal sealed class BenchCommand : RootCommand
 
     private readonly Option<FileInfo> _vectors = new Option<FileInfo>("--vectors")
     {
-        Description = "Embeddings in the fvecs format, for the vectors scenarios.",
+        Description = "Embeddings in the fvecs format, for the vectors scenarios. Default: synthetic clusters.",
         HelpName = "FILE",
     }.AcceptExistingOnly();
 

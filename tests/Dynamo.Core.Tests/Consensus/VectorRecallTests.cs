@@ -146,7 +146,7 @@ public sealed class VectorRecallTests(ITestOutputHelper output)
             var i = BitConverter.ToInt32(key.Name);
             var value = IndexedValue.Create([_rows[i].Place.Term.ToArray()], MemoryMarshal.AsBytes(_vectors[i].AsSpan()));
             var dot = new Dot(new ReplicaId(new NodeId("n1"), 1), 1);
-            return Record.Empty.Put(VersionVector.Empty, new Sibling(dot, 0, value));
+            return Record.Empty.Put(VersionVector.Empty, new Sibling(dot, 0, value), DotRange.Of(dot));
         }
     }
 }

@@ -59,6 +59,26 @@ public sealed partial class TablePageTests
     }
 
     [BrowserFact]
+    public async Task Similar_items_are_listed_with_their_scores_and_long_lists_are_abbreviated()
+    {
+        await tables.Create("points", """
+            'VectorIndexes':[{'IndexName':'near','VectorAttribute':{'AttributeName':'e'},'Dimensions':30,
+              'DistanceFunction':'EUCLIDEAN','Projection':{'ProjectionType':'ALL'}}],
+            """);
+        foreach (var (id, x) in new[] { ("a", 1), ("b", 9), ("c", 3) })
+            await tables.Put("points", id, $"'e':{{'L':[{{'N':'{x}'}}{string.Concat(Enumerable.Repeat(",{'N':'0'}", 29))}]}}");
+        var page = await Open();
+        await page.Go(tables.Node.Url, "tables/points/items?key0=a");
+        await Expect(Column(page, "items", 3)).ToHaveTextAsync(["[1, 0, 0, … 27 more]"]);
+
+        await Press(page, "Find items similar to item 1 by near");
+        await Expect(Column(page, "items", 2)).ToHaveTextAsync(["0", "2", "8"]);
+        await Expect(Column(page, "items", 3)).ToHaveTextAsync(["a", "c", "b"]);
+        await Inspect(page, "table-similar");
+        Assert.Empty(page.Errors);
+    }
+
+    [BrowserFact]
     public async Task A_double_click_deletes_nothing_and_leaving_an_edit_needs_a_confirmation()
     {
         await tables.Create("drafts");

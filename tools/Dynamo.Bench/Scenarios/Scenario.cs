@@ -103,7 +103,7 @@ internal sealed record Scenario(
         {
             Schedule = RegionLoadScenarios.PeakSchedule,
         },
-        new("regions-idle", false, "the CPU time of 100 idle global tables, and of one", RegionLoadScenarios.Idle)
+        new("regions-idle", false, "the CPU time of 100 global tables with few or no writes", RegionLoadScenarios.Idle)
         {
             Schedule = RegionLoadScenarios.IdleSchedule,
         },
@@ -267,7 +267,7 @@ internal sealed record Scenario(
         .. ConsistentScenario.Comparisons,
         .. TransactionsScenario.Comparisons,
         RegionsScenario.Comparison,
-        RegionLoadScenarios.Comparison,
+        .. RegionLoadScenarios.Comparisons,
         .. OverloadScenario.Comparisons,
         .. DynamoDbScenario.Comparisons,
         .. PatternsScenario.Comparisons,

@@ -7,12 +7,13 @@ using Dynamo.Bench.Processes;
 
 namespace Dynamo.Bench.Scenarios.Availability;
 
-/// <summary>Measures replication between two regions at the source's peak rate, and without any writes.</summary>
+/// <summary>Measures replication between two regions at the source's peak rate, and with few or no writes.</summary>
 internal static class RegionLoadScenarios
 {
     private const string Busy = "busy global table", CatchUp = "catch_up_seconds";
     private const string OneIdle = "1 idle global table", ManyIdle = "100 idle global tables";
-    private const int Probes = 200, InFlight = 32, IdleTables = 100;
+    private const string OneWritten = "5 puts/s in 1 global table", AllWritten = "5 puts/s in 100 global tables";
+    private const int Probes = 200, InFlight = 32, IdleTables = 100, PutsPerSecond = 5;
 
     public static readonly Schedule PeakSchedule = new(Rounds: 1, Turns: 1, Seconds: 20, WarmUp: 15);
 
@@ -21,7 +22,11 @@ internal static class RegionLoadScenarios
 
     public static Limit Limit => new(Busy, CatchUp, 4);
 
-    public static Comparison Comparison => new(ManyIdle, OneIdle, Sample.Processors, Goal.AtMost(2));
+    public static IEnumerable<Comparison> Comparisons =>
+    [
+        new(ManyIdle, OneIdle, Sample.Processors, Goal.AtMost(2)),
+        new(AllWritten, OneWritten, Sample.Processors, Goal.AtMost(2)),
+    ];
 
     public static IAsyncEnumerable<Sample> Peak(BenchEnvironment env, CancellationToken cancel) =>
         RegionsScenario.InTwoRegions(env, (_, west, source, _) => MeasurePeak(env, west, source, cancel), cancel);
@@ -86,17 +91,27 @@ internal static class RegionLoadScenarios
         [EnumeratorCancellation] CancellationToken cancel)
     {
         using var target = new HttpCalls(west.TableNodes, cancel);
-        await Create(source, target, 0);
-        yield return await Measure(OneIdle);
-        await source.ForEach(IdleTables - 1, inFlight: 8, i => Create(source, target, i + 1));
-        yield return await Measure(ManyIdle);
+        var tables = new TableWorkload[IdleTables];
+        tables[0] = await Create(source, target, 0);
+        yield return await Measure(OneIdle, written: 0);
+        await source.ForEach(IdleTables - 1, inFlight: 8, async i => tables[i + 1] = await Create(source, target, i + 1));
+        yield return await Measure(ManyIdle, written: 0);
+        yield return await Measure(OneWritten, written: 1);
+        yield return await Measure(AllWritten, written: IdleTables);
 
-        async Task<Sample> Measure(string name)
+        async Task<Sample> Measure(string name, int written)
         {
-            await Task.Delay(TimeSpan.FromSeconds(env.WarmUp), cancel);
+            await Run(env.WarmUp, written);
             var (before, clock) = (east.Processor + west.Processor, Stopwatch.StartNew());
-            await Task.Delay(TimeSpan.FromSeconds(env.Seconds), cancel);
+            await Run(env.Seconds, written);
             return new Sample(name, (Sample.Processors, (east.Processor + west.Processor - before) / clock.Elapsed));
+        }
+
+        async Task Run(double seconds, int written)
+        {
+            using var pace = new PeriodicTimer(TimeSpan.FromSeconds(1) / PutsPerSecond);
+            for (var i = 0; i < seconds * PutsPerSecond && await pace.WaitForNextTickAsync(cancel); i++)
+                if (written > 0) await source.Insist(node => tables[i % written].PutBatch(node, [i]));
         }
     }
 

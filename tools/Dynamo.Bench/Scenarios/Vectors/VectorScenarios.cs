@@ -29,7 +29,7 @@ internal static class VectorScenarios
 
     public static IEnumerable<Comparison> Comparisons =>
     [
-        new(Pgvector.Exact, Search, SearchResult.Median, Goal.AtLeast(5)),
+        new(Pgvector.Exact, Search, SearchResult.Median, Goal.AtLeast(8)),
         new(Search, Pgvector.Hnsw, SearchResult.Median),
         new(Load, Pgvector.Load, "seconds", Goal.AtMost(1)),
     ];
@@ -80,7 +80,7 @@ internal static class VectorScenarios
     private static async IAsyncEnumerable<Sample> NextToSearches(
         BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
-        var set = Read(env, 50_000);
+        var set = Read(env, 50_000, HardestNoise);
         await using var fleet = await Start(env, env.Nodes, cancel);
         using var calls = new HttpCalls(fleet.TableNodes, cancel);
         var (table, other) = (new VectorTable(fleet, calls, set), new TableWorkload(hasStream: false));

@@ -12,15 +12,26 @@ internal sealed record VectorSet(float[][] Items, float[][] Queries)
     /// <summary>The number of results, and of values of the filter attribute.</summary>
     public const int TopK = 10, Tags = 1000;
 
-    private const int QueryCount = 100;
+    /// <summary>The noise at which no code can tell the vectors of a cluster apart.</summary>
+    public const float HardestNoise = 0.01f;
+
+    // Two vectors of one cluster then have a cosine of 0.86.
+    private const float TopicNoise = 0.4f;
+
+    private const int QueryCount = 100, ClusteredDimensions = 384;
 
     public int Dimensions => Queries[0].Length;
 
     /// <summary>Reads the --vectors file. Its last vectors are the queries, and are not among the items.</summary>
-    /// <remarks>If it has too few, each further item is a random blend of three of the others.</remarks>
-    public static VectorSet Read(BenchEnvironment env, int defaultCount)
+    /// <remarks>
+    /// If it has too few, each further item is a random blend of three of the others. Without a file, the vectors form
+    /// three clusters, with noise of the given length relative to their centers.
+    /// </remarks>
+    public static VectorSet Read(BenchEnvironment env, int defaultCount, float noise = TopicNoise)
     {
-        var all = ReadFvecs(env.Vectors ?? throw new BenchException("This scenario requires --vectors."));
+        var all = env.Vectors is { } file
+            ? ReadFvecs(file)
+            : Clustered((env.Peers.Keys ?? defaultCount) + QueryCount, noise);
         var (real, random) = (all[..^QueryCount], new Random(1));
         var items = Enumerable.Range(0, env.Peers.Keys ?? defaultCount)
             .Select(i => i < real.Length ? real[i] : Blend());
@@ -57,6 +68,16 @@ internal sealed record VectorSet(float[][] Items, float[][] Queries)
             sums += new Vector<float>(x, i) * new Vector<float>(y, i);
         for (; i < x.Length; i++) rest += x[i] * y[i];
         return Vector.Sum(sums) + rest;
+    }
+
+    private static float[][] Clustered(int count, float noise)
+    {
+        var random = new Random(1);
+        float[][] centers = [.. Enumerable.Range(0, 3).Select(_ => Around(new float[ClusteredDimensions], 1))];
+        return [.. Enumerable.Range(0, count).Select(i => Around(centers[i % centers.Length], noise))];
+
+        float[] Around(float[] center, float scale) =>
+            Array.ConvertAll(center, x => x + (scale * (random.NextSingle() - random.NextSingle())));
     }
 
     // Each vector is its length as an int32, followed by its float32 components.
