@@ -59,7 +59,8 @@ internal delegate bool VectorReader(Value item, ExactSearch search, Span<float> 
 /// <summary>The work of a voter in an <see cref="ExactSearch"/>.</summary>
 /// <param name="Items">The number of items that it has read.</param>
 /// <param name="IsLimited">Whether it has left out items that may be nearer, because of the limit on that number.</param>
-internal sealed record SearchWork(int Items, bool IsLimited);
+/// <param name="AwaitsRewrite">Replaces that flag if terms with hashed numbers have left a range to their items.</param>
+internal sealed record SearchWork(int Items, bool IsLimited, bool AwaitsRewrite);
 
 /// <summary>A key's name, with its distance in an exact search, and otherwise the estimate of a term.</summary>
 internal readonly record struct VectorCandidate(ReadOnlyMemory<byte> Name, double Distance)

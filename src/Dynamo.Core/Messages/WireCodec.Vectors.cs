@@ -74,12 +74,13 @@ public static partial class WireCodec
         if (reply.Work is not { } work) return;
         to.Count(work.Items);
         to.Bool(work.IsLimited);
+        to.Bool(work.AwaitsRewrite);
     }
 
     private static VectorsReply ReadVectorsReply(ref WireReader from) =>
         new(Id(ref from), VoterStates(ref from), Page(ref from, ReadCandidate), from.Count(int.MaxValue, out var hasWork))
         {
-            Work = hasWork ? new SearchWork(from.Count(int.MaxValue), from.Bool()) : null,
+            Work = hasWork ? new SearchWork(from.Count(int.MaxValue), from.Bool(), from.Bool()) : null,
         };
 
     private static VectorCandidate ReadCandidate(ref WireReader from) =>

@@ -107,6 +107,8 @@ internal sealed class OffsiteRestore(DynamoDbService service, TableStore store, 
     {
         var isRetry = _state.Error is not null;
         _targets = _state.TargetsIn(point.Round);
+        foreach (var (id, target) in _targets.ToList())
+            _targets[id] = VectorDefinition.AtLevel(target, service.Node.View()?.FormatLevel);
 
         // The new version stops the writes of every earlier attempt.
         await Save(_state with { Error = null });

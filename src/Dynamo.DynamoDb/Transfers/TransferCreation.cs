@@ -72,6 +72,7 @@ internal sealed class TransferCreation(ApiCall call, string kind)
                 ? ApiException.Unavailable($"The table {table.Name} is still being deleted. Repeat the request.")
                 : ApiException.ResourceInUse($"Table already exists: {table.Name}");
         var record = NewRecord(table, allowed, await Histories.ReadGeneration(table));
+        table = VectorDefinition.AtLevel(table, call.Node.View()?.FormatLevel);
         var target = new IndexConversion(call.Service).WithoutUnneededSteps(table) with
         {
             CreatedAt = record.StartedAt,

@@ -52,7 +52,7 @@ internal sealed class SearchCondition
         {
             var equality = part is Predicate { Kind: PredicateKind.Equal } equal ? SearchComparison.Of(equal) : null;
             if (equality is null || hashes[PositionOf(equality)] != 0)
-                throw ApiException.Validation($"A {Name} with more than one equality for each attribute needs "
+                throw ApiException.Validation($"A {Name} other than one equality for each attribute needs "
                     + $"protocol level {ExactSearch.Level}. {Upgrades.Advice}");
             hashes[PositionOf(equality)] = VectorTerms.HashOf(equality.Values[0]);
         }

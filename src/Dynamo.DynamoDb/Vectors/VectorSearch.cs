@@ -67,9 +67,7 @@ internal sealed class VectorSearch(
             ranked += work.Items;
             call.Admission.OnSearched(Reads, ranked, scanned);
             call.Usage?.OnScanned(terms);
-
-            // Only a range filter on hashed numbers can make a voter read that many items without finding enough.
-            if (candidates.Length < query.Limit && work.IsLimited && _best.Count < count)
+            if (work.AwaitsRewrite)
                 throw ApiException.Unavailable($"The index {index.Name} is being prepared for ranges. Retry later.");
 
             // An item that has moved beyond the last candidate does not count, because unread ones may be nearer.

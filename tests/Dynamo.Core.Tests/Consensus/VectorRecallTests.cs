@@ -15,6 +15,7 @@ public sealed class VectorRecallTests(ITestOutputHelper output)
     [InlineData("topics", 128, 9_000, false)]
     [InlineData("groups", 128, 2_000, true)]
     [InlineData("dominant", 128, 5_000, true)]
+    [InlineData("dominant", 960, 1_000, true)]
     [InlineData("offset", 128, 5_000, true)]
     public void Recall_is_high_on_clustered_data(string kind, int dimensions, int count, bool isCached)
     {
@@ -72,6 +73,61 @@ public sealed class VectorRecallTests(ITestOutputHelper output)
         Assert.Equal(TopK, found.Length);
     }
 
+    [Fact]
+    public void Large_items_reach_the_limit_sooner_and_a_stored_vector_still_finds_itself()
+    {
+        var center = Gaussian(512, 1);
+        float[][] vectors = [.. Enumerable.Range(0, 3_000).Select(_ => Plus(center, Gaussian(512, 0.02)))];
+        var voter = new Voter(vectors, VectorMetric.Cosine, isCached: true) { ItemBytes = 400_000 };
+        Assert.All(Enumerable.Range(0, 3), i =>
+        {
+            var (found, work) = voter.Search(vectors[i * 1_000]);
+            Assert.True(work is { IsLimited: true, Items: < 2_000 }, $"{work}");
+            Assert.Equal(i * 1_000, found[0]);
+        });
+    }
+
+    [Fact]
+    public void Items_that_can_only_tie_are_not_read()
+    {
+        float[][] vectors = [.. Enumerable.Range(0, 500).Select(_ => Gaussian(128, 1))];
+        Assert.Equal(TopK, new Voter(vectors, VectorMetric.Cosine, isCached: true).Search(new float[128]).Work.Items);
+    }
+
+    [Fact]
+    public void A_range_on_too_many_hashed_numbers_awaits_the_rewrite_although_it_has_enough_results()
+    {
+        var range = new FilterStep(FilterOperator.Between, 0, [VectorFilter.ValueOf(0), VectorFilter.ValueOf(9)]);
+        var query = new VectorQuery("b", default, VectorMetric.Euclidean, [0], [0], TopK)
+        {
+            Exact = new ExactSearch("table/index", "e", ["n"], new VectorFilter([range])),
+        };
+        var rows = Enumerable.Range(0, 50_000).Select(i =>
+        {
+            var term = query.Layout.Encode(default, [i < 49_900 ? 1 : VectorFilter.ValueOf(5)], [i]);
+            return new IndexRow(new IndexPlace(term, BitConverter.GetBytes(i)), default, 0, long.MaxValue);
+        }).ToList();
+        var nearest = new NearestTerms(query, [true]);
+        nearest.Add(rows);
+        for (var hasMore = true; hasMore;) hasMore = nearest.Shortlist.Step(ReadRow, OutOfRange);
+        Assert.Equal(TopK, nearest.Best.Candidates.Count);
+        Assert.True(nearest.Shortlist.Work is { AwaitsRewrite: true, IsLimited: false });
+
+        Record ReadRow(PartitionId partition, Key key) => RecordOf(rows[BitConverter.ToInt32(key.Name)], []);
+
+        static bool OutOfRange(Value item, ExactSearch search, Span<float> vector, Span<ulong> filters)
+        {
+            filters[0] = VectorFilter.ValueOf(10);
+            return true;
+        }
+    }
+
+    private static Record RecordOf(IndexRow row, ReadOnlySpan<byte> payload)
+    {
+        var (value, dot) = (IndexedValue.Create([row.Place.Term.ToArray()], payload), new Dot(new(new("n1"), 1), 1));
+        return Record.Empty.Put(VersionVector.Empty, new Sibling(dot, 0, value), DotRange.Of(dot));
+    }
+
     private static float[] Plus(float[] x, float[] y) => [.. x.Zip(y, static (a, b) => a + b)];
 
     private Func<float[]> Distribution(string kind, int dimensions)
@@ -122,6 +178,8 @@ public sealed class VectorRecallTests(ITestOutputHelper output)
             }
         }
 
+        public int ItemBytes { get; init; }
+
         public (int[] Found, SearchWork Work) Search(float[] vector)
         {
             var nearest = new NearestTerms(_query with { Vector = [.. vector] }, [true]);
@@ -139,14 +197,14 @@ public sealed class VectorRecallTests(ITestOutputHelper output)
         }
 
         private static bool ReadVector(Value item, ExactSearch search, Span<float> vector, Span<ulong> filters) =>
-            MemoryMarshal.Cast<byte, float>(IndexedValue.PayloadOf(item).Span).TryCopyTo(vector);
+            MemoryMarshal.Cast<byte, float>(IndexedValue.PayloadOf(item).Span)[..vector.Length].TryCopyTo(vector);
 
         private Record ReadRow(PartitionId partition, Key key)
         {
             var i = BitConverter.ToInt32(key.Name);
-            var value = IndexedValue.Create([_rows[i].Place.Term.ToArray()], MemoryMarshal.AsBytes(_vectors[i].AsSpan()));
-            var dot = new Dot(new ReplicaId(new NodeId("n1"), 1), 1);
-            return Record.Empty.Put(VersionVector.Empty, new Sibling(dot, 0, value), DotRange.Of(dot));
+            var payload = new float[Math.Max(_vectors[i].Length, ItemBytes / sizeof(float))];
+            _vectors[i].CopyTo(payload, 0);
+            return RecordOf(_rows[i], MemoryMarshal.AsBytes(payload.AsSpan()));
         }
     }
 }

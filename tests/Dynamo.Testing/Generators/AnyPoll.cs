@@ -20,7 +20,7 @@ internal static class AnyPoll
             Any.Id(r), Any.Many(r, 9, State),
             Any.Many(r, 3, static r => new VectorCandidate(Any.Bytes(r, 5), r.Below(99) / 7.0)), r.Below(9999))
         {
-            Work = r.Chance(0.5) ? new SearchWork(r.Below(9999), r.Chance(0.5)) : null,
+            Work = r.Chance(0.5) ? new SearchWork(r.Below(9999), r.Chance(0.5), r.Chance(0.5)) : null,
         },
         r => new VectorsGet(Any.Id(r), new VectorQuery(Any.Key(r).Bucket, default, default, [0, 0], [1], 1 + r.Below(220))
         {

@@ -100,7 +100,7 @@ internal sealed class NearestTerms(VectorQuery query, bool[] partitions)
             return;
         }
 
-        Shortlist.Add(place, new PartitionId(partition), bounds.Low);
+        Shortlist.Add(place, new PartitionId(partition), bounds.Low, isMatch);
         if (isMatch && bounds.High < _ceilings.Bound && _counted.Add(place with { Term = default }))
             _ceilings.Offer(place.Name, bounds.High);
     }

@@ -25,7 +25,8 @@ internal sealed class VectorPoll(ConsensusNode node, ConsistentType type, FindNe
             Replies.SelectMany(static reply => reply.Candidates), VectorCandidate.NearestFirst);
         var work = new SearchWork(
             Replies.Max(static reply => reply.Work?.Items ?? 0),
-            Replies.Exists(static reply => reply.Work is { IsLimited: true }));
+            Replies.Exists(static reply => reply.Work is { IsLimited: true }),
+            Replies.Exists(static reply => reply.Work is { AwaitsRewrite: true }));
         return new Nearest([.. all.Take(find.Query.Limit)], Replies.Max(static reply => reply.Scanned), work);
     }
 }

@@ -113,7 +113,13 @@ internal sealed class VectorScan(ConsensusNode node, ConsensusGroup?[] groups, N
                 else Respond();
             });
 
-        Record? ReadRow(PartitionId partition, Key key) => store.Read(partition, key).Stored?.Record;
+        Record? ReadRow(PartitionId partition, Key key)
+        {
+            var read = store.Read(partition, key);
+            return read.Status == StoreReadStatus.Failed
+                ? throw new StoreFailedException(read.Error ?? "")
+                : read.Stored?.Record;
+        }
     }
 
     private void Respond()

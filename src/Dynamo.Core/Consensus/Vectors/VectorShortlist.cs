@@ -4,26 +4,32 @@ namespace Dynamo.Core;
 /// <remarks>Items are read in the order of their lower bounds, until none can beat the last result.</remarks>
 internal sealed class VectorShortlist(VectorQuery query, VectorScorer scorer, NearestSet best)
 {
-    // Finding a row takes about as long as parsing this many components. The limit is about a second of work.
-    private const int RowCost = 256, MaxCost = 12_000_000;
+    // Finding a row takes about as long as parsing 256 components, and reading 64 bytes as long as parsing one.
+    private const int RowCost = 256, BytesPerCost = 64;
 
-    // Other tables get a turn between two steps.
-    private const int ItemsPerStep = 256;
+    // The limit is about a second of work. Other tables get a turn between two steps.
+    private const int MaxCost = 12_000_000, StepCost = MaxCost / 100;
 
     private readonly int _maxItems = Math.Max(query.Limit, MaxCost / (RowCost + query.Vector.Length));
     private readonly List<Entry> _entries = [];
     private readonly float[] _vector = new float[query.Vector.Length];
     private int _read;
+    private long _cost;
+    private bool _hasHashedRange;
 
     public bool IsEmpty => _entries.Count == 0;
 
-    public SearchWork Work => new(_read, IsLimited: HasUnread);
+    public SearchWork Work => new(_read, HasUnread && !_hasHashedRange, HasUnread && _hasHashedRange);
 
-    private bool HasUnread => _read < _entries.Count && _entries[_read].Floor <= best.Bound;
+    private bool HasUnread => _read < _entries.Count && scorer.ToDistance(_entries[_read].Low) < best.Bound;
 
-    public void Add(IndexPlace place, PartitionId partition, double lowerBound)
+    private bool MayRead => HasUnread && _read < _maxItems && (_cost < MaxCost || _read < query.Limit);
+
+    /// <summary>Adds a term with the lower bound of its estimate, and the result of its filter.</summary>
+    public void Add(IndexPlace place, PartitionId partition, double lowerBound, bool isMatch)
     {
-        _entries.Add(new Entry(place, partition, scorer.ToDistance(lowerBound)));
+        _hasHashedRange |= !isMatch;
+        _entries.Add(new Entry(place, partition, lowerBound));
         if (_entries.Count == 4 * _maxItems) SortAndTrim();
     }
 
@@ -31,26 +37,27 @@ internal sealed class VectorShortlist(VectorQuery query, VectorScorer scorer, Ne
     public bool Step(Func<PartitionId, Key, Record?> readRow, VectorReader? readVector)
     {
         if (_read == 0) SortAndTrim();
-        for (var end = Math.Min(_read + ItemsPerStep, _maxItems); _read < end && HasUnread; _read++)
+        for (var end = _cost + StepCost; _cost < end && MayRead; _read++)
         {
             var entry = _entries[_read];
             var record = Key.TryIn(query.Bucket, entry.Place.Name.Span, out var key)
                 ? readRow(entry.Partition, key)
                 : null;
+            _cost += RowCost + Math.Max(_vector.Length, (record?.EstimatedSize ?? 0) / BytesPerCost);
 
             // A locked key has two values. If neither has the term, the key has changed, and the coordinator decides.
             var isRanked = Rank(entry, record?.Siblings is [var only] ? only.Value : null, readVector);
             isRanked |= Rank(entry, record?.Intent?.Next?.Value, readVector);
-            if (!isRanked) best.Offer(entry.Place.Name, entry.Floor);
+            if (!isRanked) best.Offer(entry.Place.Name, scorer.ToDistance(entry.Low));
         }
 
-        return _read < _maxItems && HasUnread;
+        return MayRead;
     }
 
     // One entry beyond the limit shows whether the limit has mattered.
     private void SortAndTrim()
     {
-        _entries.Sort(static (x, y) => x.Floor.CompareTo(y.Floor));
+        _entries.Sort(static (x, y) => x.Low.CompareTo(y.Low));
         if (_entries.Count > _maxItems) _entries.RemoveRange(_maxItems + 1, _entries.Count - _maxItems - 1);
     }
 
@@ -68,5 +75,6 @@ internal sealed class VectorShortlist(VectorQuery query, VectorScorer scorer, Ne
         return true;
     }
 
-    private readonly record struct Entry(IndexPlace Place, PartitionId Partition, double Floor);
+    // As a distance, the bound would be 0 for all near-duplicates, and no longer order them.
+    private readonly record struct Entry(IndexPlace Place, PartitionId Partition, double Low);
 }
