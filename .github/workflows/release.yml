@@ -35,60 +35,52 @@ jobs:
     needs: version
     uses: ./.github/workflows/platforms.yml
 
-  archive:
+  release:
     needs: [version, test, platforms]
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-dotnet@v4
+        with:
+          global-json-file: global.json
+      - uses: azure/setup-helm@v4
+      - run: ./build.sh release && ./build.sh docs
+      - uses: actions/upload-artifact@v4
+        with:
+          name: dynamo-release
+          path: artifacts/release
+          if-no-files-found: error
+      - uses: actions/upload-artifact@v4
+        with:
+          name: dynamo-site
+          path: artifacts/docs/site
+          if-no-files-found: error
+
+  # The archives that the release job could not run.
+  archive:
+    needs: [version, release]
     env:
       RELEASE: ${{ needs.version.outputs.version }}
     strategy:
       fail-fast: false
       matrix:
         include:
-          - { runtime: linux-x64, os: ubuntu-latest }
           - { runtime: linux-arm64, os: ubuntu-24.04-arm }
           - { runtime: osx-arm64, os: macos-latest }
           - { runtime: win-x64, os: windows-latest }
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 30
+    timeout-minutes: 15
     defaults:
       run:
         shell: bash
     steps:
       - uses: actions/checkout@v4
-      - uses: actions/setup-dotnet@v4
+      - uses: actions/download-artifact@v4
         with:
-          global-json-file: global.json
-      - run: dotnet run -c Release --project tools/Dynamo.Build -- tarball --runtime ${{ matrix.runtime }}
-      - run: .ci/smoke-test archive artifacts/*.tar.gz "$RELEASE"
-      - uses: actions/upload-artifact@v4
-        with:
-          name: dynamo-${{ matrix.runtime }}
-          path: artifacts/*.tar.gz
-          if-no-files-found: error
-
-  packages:
-    needs: [version, test, platforms]
-    env:
-      RELEASE: ${{ needs.version.outputs.version }}
-    runs-on: ubuntu-latest
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-dotnet@v4
-        with:
-          global-json-file: global.json
-      - run: dotnet pack Packages.slnf -c Release -o artifacts -p:Version="$RELEASE"
-      - run: dotnet pack src/Dynamo.Aspire -c Release -o artifacts -p:Version="$RELEASE" -p:BuildNode=false
-      - name: Install and run the tool
-        run: |
-          dotnet tool install Dynamo.Cli --version "$RELEASE" --source artifacts --tool-path "$RUNNER_TEMP/tool"
-          "$RUNNER_TEMP/tool/dynamo" doctor --reference > /dev/null
-      - run: ./build.sh tarball
-      - run: .ci/smoke-test archive artifacts/*.tar.gz "$RELEASE"
-      - uses: actions/upload-artifact@v4
-        with:
-          name: dynamo-packages
+          name: dynamo-release
           path: artifacts
-          if-no-files-found: error
+      - run: .ci/smoke-test archive artifacts/*-${{ matrix.runtime }}.tar.gz "$RELEASE"
 
   image:
     needs: [version, test, platforms]

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Text.RegularExpressions;
 using Dynamo.Build;
 using Dynamo.Testing;
 
@@ -22,7 +23,7 @@ public sealed class TarballTests(PackageFixture outside) : IAsyncLifetime
             Assert.True(File.Exists(Path.Combine(_installed, file)), file);
         var instructions = await File.ReadAllTextAsync(Path.Combine(_installed, "INSTALL.md"));
         Assert.Contains("](docs/operations/security.md)", instructions, StringComparison.Ordinal);
-        var named = System.Text.RegularExpressions.Regex.Matches(instructions, @"\bconfig/[\w.-]*\w");
+        var named = Regex.Matches(instructions, @"\bconfig/[\w.-]*\w");
         Assert.NotEmpty(named);
         Assert.All(named, file => Assert.True(Path.Exists(Path.Combine(_installed, file.Value)), $"{file} is missing."));
 
@@ -41,10 +42,23 @@ public sealed class TarballTests(PackageFixture outside) : IAsyncLifetime
             File.CreateSymbolicLink(Path.Combine(_installed, "..", program), Path.Combine(_installed, "bin", program)).FullName;
     }
 
+    [Fact]
+    public async Task It_has_the_notices_of_its_packages_and_no_broken_link()
+    {
+        var notices = await File.ReadAllTextAsync(Path.Combine(_installed, Notices.FileName));
+        Assert.Matches(@"Akka\.Remote/[\d.]+\n  Copyright.*Akka.*\n  Licence: Apache-2\.0", notices);
+        Assert.Contains("Permission is hereby granted", notices, StringComparison.Ordinal);
+        var targets = from page in Directory.EnumerateFiles(_installed, "*.md", SearchOption.AllDirectories)
+                      from link in Regex.Matches(File.ReadAllText(page), @"\]\(([\w./-]+\.[a-z]+)[#)]")
+                      select Path.Combine(Path.GetDirectoryName(page)!, link.Groups[1].Value);
+        Assert.NotEmpty(targets);
+        Assert.DoesNotContain(targets, static target => !File.Exists(target));
+    }
+
     [UnixFact("curl")]
     public async Task It_passes_the_smoke_test_of_the_release_workflow()
     {
-        var (script, version) = (Repository.At(".ci/smoke-test"), Tarball.Name.Split('-', 2)[1]);
+        var (script, version) = (Repository.At(".ci/smoke-test"), Tarball.Version);
         var output = await outside.Run(
             "env", $"HTTP_PORT={FreePorts.NextRow(1)}", "bash", script, "archive", $"{_installed}.tar.gz", version);
         Assert.Contains($"The archive of version {version} works.", output, StringComparison.Ordinal);

@@ -31,6 +31,11 @@ const string Usage = """
           Builds, and writes dynamo-VERSION.tar.gz there: node, command, configuration files, systemd unit and docs. A machine that
           runs it needs the ASP.NET Core runtime 10 and no SDK. See INSTALL.md in the archive.
           With --runtime, it writes dynamo-VERSION-RUNTIME.tar.gz, which is precompiled and needs no .NET.
+      ./build.sh release [linux-x64 ...]
+          Writes the packages, the archives for the given runtimes (by default four), the Helm chart, a bill of
+          materials and SHA256SUMS to artifacts/release, and tries each file that can run here. It needs Helm and curl.
+      ./build.sh docs
+          Builds the manual and the API reference as a site with search, in artifacts/docs/site. Broken links fail it.
 
     On Windows, run .\build.cmd with the same arguments.
     """;
@@ -60,6 +65,13 @@ switch (verb)
         return PlatformsVerb.Run(args[1..]);
     case "tarball":
         return TarballVerb.Run(args[1..]);
+    case "release":
+        return ReleaseVerb.Run(args[1..]);
+    case "docs" when args.Length > 1:
+        Console.Error.WriteLine("The docs command takes no arguments.");
+        return 2;
+    case "docs":
+        return DocsVerb.Run();
     default:
         Console.Error.WriteLine($"Unknown command '{verb}'.");
         Console.Error.WriteLine(Usage);

@@ -2,6 +2,7 @@ using System.Formats.Tar;
 using System.IO.Compression;
 using System.Reflection;
 using System.Text;
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 
 namespace Dynamo.Build;
@@ -11,6 +12,7 @@ namespace Dynamo.Build;
 /// <code>
 ///   dynamo-VERSION/
 ///     INSTALL.md      the page docs/operations/install.md
+///     LICENSE, THIRD-PARTY-NOTICES.txt
 ///     bin/            dynamo and dynamo-node, the scripts that start the programs
 ///     lib/            both programs, and the runtime if they are self-contained
 ///     config/         examples, the systemd unit, rules for alerts, and reference.conf with every setting
@@ -22,9 +24,11 @@ internal static partial class Tarball
     private const UnixFileMode Readable = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
     private const UnixFileMode Executable = Readable | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
+    public static string Version { get; } =
+        typeof(Tarball).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion;
+
     /// <summary>The archive's top-level directory, and its file name without extensions.</summary>
-    public static string Name { get; } =
-        $"dynamo-{typeof(Tarball).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion}";
+    public static string Name => $"dynamo-{Version}";
 
     /// <summary>Writes the archive and returns its path.</summary>
     /// <param name="programs">The directory that the node and the CLI were published to.</param>
@@ -43,6 +47,10 @@ internal static partial class Tarball
         AddFolder("lib", programs);
         AddFolder("config", Repository.At("config"));
         AddFolder("docs", Repository.At("docs"));
+        var manifests = files.Keys.Where(Notices.IsManifest).Select(name => JsonNode.Parse(files[name].Bytes)!).ToList();
+        files.Add(Notices.FileName, (Notices.Of(manifests), Readable));
+        foreach (var page in files.Keys.Where(static name => name.EndsWith(".md", StringComparison.Ordinal)).ToList())
+            files[page] = (WithoutMissingLinks(page, files[page].Bytes, files.ContainsKey), Readable);
         var path = Path.Combine(to, runtime is null ? $"{Name}.tar.gz" : $"{Name}-{runtime}.tar.gz");
         using var packed = new GZipStream(File.Create(path), CompressionLevel.Optimal);
         using var tar = new TarWriter(packed, TarEntryFormat.Pax);
@@ -82,6 +90,13 @@ internal static partial class Tarball
         .Replace(File.ReadAllText(Repository.At("docs/operations/install.md")), "](docs/operations/")
         .Replace("](docs/operations/../", "](docs/", StringComparison.Ordinal);
 
+    // The docs also link to source files, which only a checkout has.
+    private static byte[] WithoutMissingLinks(string name, byte[] page, Func<string, bool> exists) =>
+        Encoding.UTF8.GetBytes(FileLink().Replace(Encoding.UTF8.GetString(page), link =>
+            exists(new Uri(new Uri($"http://archive/{name}"), link.Groups["path"].Value).AbsolutePath[1..])
+                ? link.Value
+                : link.Groups["text"].Value));
+
     private static string Launcher(string program) => $"""
         #!/bin/sh
         # Runs lib/{program} with the .NET found in DOTNET_ROOT, on the PATH or in a standard location.
@@ -101,7 +116,11 @@ internal static partial class Tarball
     [GeneratedRegex(@"\]\((?![a-z]+:|#)")]
     private static partial Regex LocalLink();
 
-    // Build-time files, and native libraries for other operating systems.
-    [GeneratedRegex(@"^(config/(Dockerfile|healthcheck\.sh)|lib/.*\.xml|lib/runtimes/(?!linux|unix).*)$")]
+    [GeneratedRegex(@"\[(?<text>[^\[\]]+)\]\((?<path>(\.\./|docs/)[^)#]+)[^)]*\)")]
+    private static partial Regex FileLink();
+
+    // Files that need a checkout, and native libraries for other operating systems.
+    [GeneratedRegex(
+        @"^(config/(Dockerfile|compose\.yaml|healthcheck\.sh)|docs/site/.*|lib/(.*\.xml|runtimes/(?!linux|unix).*))$")]
     private static partial Regex Excluded();
 }

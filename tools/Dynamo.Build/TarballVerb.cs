@@ -3,9 +3,7 @@ namespace Dynamo.Build;
 /// <summary><c>tarball</c>: publishes the node and the command, and packs them with all that an installation needs.</summary>
 internal static class TarballVerb
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(10);
-
-    private static readonly string[] Runtimes =
+    public static readonly string[] Runtimes =
         ["linux-x64", "linux-arm64", "linux-musl-x64", "osx-x64", "osx-arm64", "win-x64"];
 
     /// <summary>Runs the verb.</summary>
@@ -32,19 +30,11 @@ internal static class TarballVerb
             }
         }
 
-        Console.Error.WriteLine("Building ...");
-        if (!TryMake(to, runtime, out var output))
-        {
-            Console.Error.WriteLine(output);
-            return 1;
-        }
-
-        Console.WriteLine(output);
-        return 0;
+        return Steps.Run(() => Make(to, runtime));
     }
 
-    // The output is the archive's path, or the error message.
-    private static bool TryMake(string to, string? runtime, out string output)
+    /// <summary>Builds an archive and returns its path.</summary>
+    public static string Make(string to, string? runtime)
     {
         // App hosts are platform-specific, so the archive that serves all architectures has none.
         string[] kind = runtime is null
@@ -54,17 +44,8 @@ internal static class TarballVerb
         try
         {
             foreach (var project in (string[])["src/Dynamo.Node/Dynamo.Node.csproj", "src/Dynamo.Cli/Dynamo.Cli.csproj"])
-            {
-                var published = DotNet.Run(
-                    Limit,
-                    ["publish", Repository.At(project), "-c", Repository.Configuration, "-o", programs, .. kind, "-v:quiet", "-tl:off", "-nologo"]);
-                if (published.Succeeded) continue;
-                output = string.Join(Environment.NewLine, published.Errors());
-                return false;
-            }
-
-            output = Tarball.Write(programs, Directory.CreateDirectory(to).FullName, runtime);
-            return true;
+                Steps.Sdk(["publish", project, "-c", Repository.Configuration, "-o", programs, .. kind]);
+            return Tarball.Write(programs, Directory.CreateDirectory(to).FullName, runtime);
         }
         finally
         {

@@ -1,0 +1,60 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using System.Xml.Linq;
+
+namespace Dynamo.Build;
+
+/// <summary>The copyright and licence notices of the packages that a published program contains.</summary>
+/// <remarks>
+/// A program's <c>deps.json</c> lists exactly those packages, including the runtime packs of a self-contained one.
+/// </remarks>
+internal static class Notices
+{
+    public const string FileName = "THIRD-PARTY-NOTICES.txt";
+
+    private static readonly string Rule = new('-', 80);
+
+    private static readonly string Cache = Environment.GetEnvironmentVariable("NUGET_PACKAGES")
+        ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages");
+
+    public static bool IsManifest(string path) => path.EndsWith(".deps.json", StringComparison.Ordinal);
+
+    /// <summary>Returns the notices for the contents of <c>deps.json</c> files.</summary>
+    public static byte[] Of(IEnumerable<JsonNode> manifests)
+    {
+        var packages = from manifest in manifests
+                       from library in manifest["libraries"]!.AsObject()
+                       where $"{library.Value!["type"]}" is "package" or "runtimepack"
+                       select library.Key.Replace("runtimepack.", "", StringComparison.Ordinal);
+        List<string> sections = ["Dynamo.Akka includes these packages. The licence texts follow the list."];
+
+        // Many packages have the same files, so each text appears once.
+        OrderedDictionary<string, List<string>> texts = [];
+        foreach (var package in packages.Distinct().Order(StringComparer.OrdinalIgnoreCase))
+        {
+            var folder = Path.Combine(Cache, package.ToLowerInvariant());
+            var (entry, licence) = Describe(package, folder);
+            sections.Add(entry);
+            var files = Directory.GetFiles(folder).Where(IsNotice).Order(StringComparer.Ordinal).ToList();
+            if (licence.Contains("Apache-2.0", StringComparison.Ordinal)) files.Add(Repository.At("LICENSE"));
+            foreach (var text in files.Select(File.ReadAllText).Distinct())
+                if (!texts.TryAdd(text, [package])) texts[text].Add(package);
+        }
+
+        sections.AddRange(texts.Select(static text => $"{Rule}\n{string.Join('\n', text.Value)}\n{Rule}\n{text.Key}"));
+        return Encoding.UTF8.GetBytes(string.Join("\n\n", sections));
+    }
+
+    private static bool IsNotice(string path) => Path.GetFileName(path).ToUpperInvariant() is var name
+        && (name.StartsWith("LICENSE", StringComparison.Ordinal) || name.Contains("NOTICE", StringComparison.Ordinal));
+
+    private static (string Entry, string Licence) Describe(string package, string folder)
+    {
+        var fields = XDocument.Load(Directory.GetFiles(folder, "*.nuspec").Single()).Descendants()
+            .ToLookup(static element => element.Name.LocalName, static element => element.Value.Trim());
+        var licence = string.Join(", ", fields["license"].Concat(fields["licenseUrl"]));
+        if (licence.Length == 0) throw new InvalidDataException($"The package {package} names no licence.");
+        var copyright = fields["copyright"].FirstOrDefault() ?? $"Authors: {fields["authors"].First()}";
+        return ($"{package}\n  {copyright}\n  Licence: {licence}", licence);
+    }
+}

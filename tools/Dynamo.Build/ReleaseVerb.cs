@@ -1,0 +1,83 @@
+using System.IO.Compression;
+using System.Runtime.InteropServices;
+using System.Security.Cryptography;
+using System.Text.Json.Nodes;
+
+namespace Dynamo.Build;
+
+/// <summary><c>release</c>: builds the files of a release, and installs and tries those that can run here.</summary>
+internal static class ReleaseVerb
+{
+    private static readonly string[] Runtimes = ["linux-x64", "linux-arm64", "osx-arm64", "win-x64"];
+
+    /// <summary>Runs the verb.</summary>
+    /// <param name="args">The runtime identifiers of the self-contained archives; by default, the usual four.</param>
+    public static int Run(string[] args)
+    {
+        if (args.Except(TarballVerb.Runtimes).Any() || OperatingSystem.IsWindows())
+        {
+            Console.Error.WriteLine(
+                $"The release command takes any of {string.Join(", ", TarballVerb.Runtimes)}. It does not run on Windows.");
+            return 2;
+        }
+
+        return Steps.Run(() =>
+        {
+            Directory.Delete(Repository.Artifacts("release"), recursive: true);
+            var to = Repository.Artifacts("release");
+            PackageChart(to);
+            Pack(to);
+            string?[] runtimes = [null, .. args.Length > 0 ? args.Distinct() : Runtimes];
+            var archives = runtimes.Select(runtime => (runtime, Path: TarballVerb.Make(to, runtime))).ToList();
+            Steps.Tool(
+                "dotnet-CycloneDX", Repository.At("Packages.slnf"), "--disable-package-restore", "--exclude-dev",
+                "--set-name", "Dynamo.Akka", "--set-version", Tarball.Version, "--output", to,
+                "--output-format", "Json", "--filename", $"{Tarball.Name}.cdx.json");
+
+            var smokeTest = Repository.At(".ci/smoke-test");
+            Steps.Program(smokeTest, "tool", to, Tarball.Version);
+            foreach (var (_, path) in archives.Where(static archive => CanRun(archive.runtime)))
+                Steps.Program(smokeTest, "archive", path, Tarball.Version);
+
+            // The checksums come last, so that only a release that works has them.
+            var sums = Directory.GetFiles(to).Order(StringComparer.Ordinal).Select(static file =>
+                $"{Convert.ToHexStringLower(SHA256.HashData(File.ReadAllBytes(file)))}  {Path.GetFileName(file)}\n");
+            File.WriteAllText(Path.Combine(to, "SHA256SUMS"), string.Concat(sums));
+            return to;
+        });
+    }
+
+    // Distributions that build .NET themselves have their own runtime identifiers, such as ubuntu.24.04-x64.
+    private static bool CanRun(string? runtime) => runtime is null || runtime.Equals(
+        $"{(OperatingSystem.IsMacOS() ? "osx" : "linux")}-{RuntimeInformation.OSArchitecture}",
+        StringComparison.OrdinalIgnoreCase);
+
+    private static void PackageChart(string to)
+    {
+        Steps.Program("helm", "package", Repository.At("config/helm/dynamo"), "--destination", to);
+        Steps.Program("helm", "lint", "--quiet", "--kube-version", "1.34.0", Path.Combine(to, $"{Tarball.Name}.tgz"));
+    }
+
+    private static void Pack(string to)
+    {
+        string[] options = ["-c", Repository.Configuration, "-o", to, $"-p:Version={Tarball.Version}"];
+        Steps.Sdk(["pack", "Packages.slnf", .. options]);
+        Steps.Sdk(["pack", "src/Dynamo.Aspire", .. options, "-p:BuildNode=false"]);
+
+        // The tool and the Aspire package contain programs, and thereby other projects' assemblies.
+        foreach (var file in Directory.GetFiles(to, "*.nupkg"))
+        {
+            using var package = ZipFile.Open(file, ZipArchiveMode.Update);
+            var manifests = package.Entries.Where(static entry => Notices.IsManifest(entry.Name)).Select(Parse).ToList();
+            if (manifests.Count == 0) continue;
+            using var notices = package.CreateEntry(Notices.FileName).Open();
+            notices.Write(Notices.Of(manifests));
+        }
+
+        static JsonNode Parse(ZipArchiveEntry entry)
+        {
+            using var stream = entry.Open();
+            return JsonNode.Parse(stream)!;
+        }
+    }
+}
