@@ -29,10 +29,7 @@ internal static class ReleaseVerb
             Pack(to);
             string?[] runtimes = [null, .. args.Length > 0 ? args.Distinct() : Runtimes];
             var archives = runtimes.Select(runtime => (runtime, Path: TarballVerb.Make(to, runtime))).ToList();
-            Steps.Tool(
-                "dotnet-CycloneDX", Repository.At("Packages.slnf"), "--disable-package-restore", "--exclude-dev",
-                "--set-name", "Dynamo.Akka", "--set-version", Tarball.Version, "--output", to,
-                "--output-format", "Json", "--filename", $"{Tarball.Name}.cdx.json");
+            WriteBillOfMaterials(to);
 
             var smokeTest = Repository.At(".ci/smoke-test");
             Steps.Program(smokeTest, "tool", to, Tarball.Version);
@@ -56,6 +53,19 @@ internal static class ReleaseVerb
     {
         Steps.Program("helm", "package", Repository.At("config/helm/dynamo"), "--destination", to);
         Steps.Program("helm", "lint", "--quiet", "--kube-version", "1.34.0", Path.Combine(to, $"{Tarball.Name}.tgz"));
+    }
+
+    private static void WriteBillOfMaterials(string to)
+    {
+        // CycloneDX takes a backslash for part of a name, and then succeeds without finding any project.
+        var (filter, name) = (Path.Combine(Repository.Artifacts("build"), "bom.slnf"), $"{Tarball.Name}.cdx.json");
+        var projects = File.ReadAllText(Repository.At("Packages.slnf")).Replace(@"\\", "/", StringComparison.Ordinal);
+        File.WriteAllText(filter, projects.Replace("\"src/", "\"../../src/", StringComparison.Ordinal));
+        Steps.Tool(
+            "dotnet-CycloneDX", filter, "--disable-package-restore", "--set-name", "Dynamo.Akka",
+            "--set-version", Tarball.Version, "--output", to, "--output-format", "Json", "--filename", name);
+        if (JsonNode.Parse(File.ReadAllText(Path.Combine(to, name)))!["components"] is not JsonArray { Count: > 0 })
+            throw new InvalidDataException($"The bill of materials {name} lists no package.");
     }
 
     private static void Pack(string to)
