@@ -50,19 +50,24 @@ internal static class TriggersScenario
         // A table's triggers share their polls, so one on each table is the worst case.
         var idle = Enumerable.Range(0, Math.Min(IdleTriggers, items)).Select(static i => Table($"idle{i}")).ToList();
         foreach (var table in idle) await table.Create(calls);
-        var before = await Processors();
         foreach (var table in idle) await AddTrigger(table);
-        var after = await Processors();
-        yield return new Sample(Idle, ("triggers", idle.Count), (Sample.Processors, after), (Added, after - before));
+
+        // The baseline comes last, so that leftover work from the load cannot hide the triggers' cost.
+        await Task.Delay(2 * period, cancel);
+        var with = await Processors();
+        foreach (var table in idle) await Call("DeleteTrigger", table, "");
+        var added = with - await Processors();
+        yield return new Sample(Idle, ("triggers", idle.Count), (Sample.Processors, with), (Added, added));
         yield return await Delays(Killed, KillSender());
 
-        Task AddTrigger(TableWorkload table) => calls.Insist(node =>
+        Task AddTrigger(TableWorkload table) =>
+            Call("CreateTrigger", table, $",\"Url\":\"{handler.Url}\",\"From\":\"start\"");
+
+        Task Call(string operation, TableWorkload table, string fields) => calls.Insist(node =>
         {
-            var request = RawRequest.Call(node, "", $$"""
-                {"TableName":"{{table.Name}}","TriggerName":"bench","Url":"{{handler.Url}}","From":"start"}
-                """);
+            var request = RawRequest.Call(node, "", $$"""{"TableName":"{{table.Name}}","TriggerName":"bench"{{fields}}}""");
             request.Headers.Remove("X-Amz-Target");
-            request.Headers.Add("X-Amz-Target", "DynamoAkkaReplication_1.CreateTrigger");
+            request.Headers.Add("X-Amz-Target", $"DynamoAkkaReplication_1.{operation}");
             return request;
         });
 
