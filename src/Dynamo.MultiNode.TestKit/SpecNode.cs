@@ -53,7 +53,7 @@ internal sealed class SpecNode : IDisposable
     public DynamoSystem Current =>
         _current ?? throw new InvalidOperationException($"{Self} has not been started; a spec begins with Start().");
 
-    private SqliteOptions Storage => new() { Folder = Path.Combine(_directory, "store"), Sync = SyncMode.Process };
+    private SqliteOptions Storage => new() { Folder = Path.Combine(_directory, "store") };
 
     /// <summary>Binds a port and returns the endpoint to give to the other nodes.</summary>
     public async Task<NodeEndpoint> Listen()

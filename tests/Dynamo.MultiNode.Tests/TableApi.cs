@@ -19,10 +19,11 @@ internal sealed class TableApi(DynamoSystem node, NodeSettings settings) : IDisp
     /// <summary>Creates the table unless it exists, and asserts that it is active.</summary>
     public void CreateTable()
     {
-        TryCall("CreateTable", """
+        var (isOk, body) = TryCall("CreateTable", """
             'BillingMode':'PAY_PER_REQUEST','KeySchema':[{'AttributeName':'pk','KeyType':'HASH'}],
             'AttributeDefinitions':[{'AttributeName':'pk','AttributeType':'N'}]
             """);
+        Assert.True(isOk || body.Contains("ResourceInUseException", StringComparison.Ordinal), body);
         Assert.Equal("ACTIVE", (string?)Call("DescribeTable")["Table"]!["TableStatus"]);
     }
 
