@@ -160,7 +160,7 @@ public sealed class OffsiteFaultTests(ITestOutputHelper output)
         for (var i = 0; i < 4; i++) await _operator.Protect();
         var timeline = await Service.Offsite.Open((await Status()).Timeline!, default);
         var first = (await timeline.ListCommits())[0].Manifest();
-        Bucket.Archived.UnionWith(Bucket.Objects.Keys.Where(key => key.EndsWith(first, StringComparison.Ordinal)));
+        Bucket.Archived.UnionWith(Bucket.Objects.Keys.Where(key => key.Contains(first)));
 
         var error = await Assert.ThrowsAsync<OffsiteException>(() => OffsitePruning.Run(timeline, DateTimeOffset.MaxValue));
         Assert.Contains("--abandon-tables", error.Message);

@@ -32,7 +32,8 @@ internal sealed partial class Catalog
         ];
     }
 
-    private static string RecoverySuffix(TableDefinition table) => $".recovered-{table.Id[..8]}";
+    private static string RecoverySuffix(TableDefinition table) =>
+        $".recovered-{table.Id[..Math.Min(8, table.Id.Length)]}";
 
     private async Task<TableDefinition> AddRecovered(TableDefinition table)
     {

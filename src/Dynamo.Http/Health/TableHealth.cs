@@ -43,7 +43,7 @@ internal static class TableHealth
             yield return new(offsite?["error"] is null ? Warning : Error, "offsite", "", Sentence(problem), "");
         if (image is not null) yield return new(Warning, "offsite_image", "", image, "");
         if (Text(offsite?["verification_problem"]) is { } unverified)
-            yield return new(Warning, "offsite_unverified", "", unverified, "Run 'dynamo offsite status'.");
+            yield return new(Warning, "offsite_unverified", "", unverified, "See 'dynamo offsite'.");
         foreach (var task in Each(listing["tasks"]))
         {
             if (Text(task["kind"]) == "unknown") yield return Unreadable(Sentence(Text(task["last_error"])));

@@ -13,7 +13,7 @@ internal static class AnyPoll
             Any.Id(r), Any.Many(r, 9, State), Any.Many(r, 3, Row), MaybePlace(r), Any.Many(r, 3, Any.Node)),
         r => new OccupancyGet(Any.Id(r), Span(r), Any.Key(r).Bucket),
         r => Occupancy(r, Any.Many(r, 9, State)),
-        r => new VectorsGet(Any.Id(r), new VectorQuery(
+        r => new VectorsGet(Any.Id(r), r.Chance(0.5) ? ExactQuery(r) : new VectorQuery(
             Any.Key(r).Bucket, new VectorPrefix(r.Below(99), r.Next()), (VectorMetric)r.Below(3),
             Any.Many(r, 3, static r => r.Next()), Any.Many(r, 9, static r => r.Below(99) / 7f), 1 + r.Below(220))),
         r => new VectorsReply(
@@ -22,11 +22,13 @@ internal static class AnyPoll
         {
             Work = r.Chance(0.5) ? new SearchWork(r.Below(9999), r.Chance(0.5), r.Chance(0.5)) : null,
         },
-        r => new VectorsGet(Any.Id(r), new VectorQuery(Any.Key(r).Bucket, default, default, [0, 0], [1], 1 + r.Below(220))
+    ];
+
+    private static VectorQuery ExactQuery(Prng r) =>
+        new(Any.Key(r).Bucket, default, default, [0, 0], [1], 1 + r.Below(220))
         {
             Exact = new ExactSearch(Any.Text(r), Any.Text(r), ["", Any.Text(r)], Filter(r)),
-        }),
-    ];
+        };
 
     private static VectorFilter Filter(Prng r) => new(
     [
