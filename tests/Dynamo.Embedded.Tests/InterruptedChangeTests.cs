@@ -29,7 +29,7 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
     [Fact]
     public async Task A_joiner_killed_twice_and_a_source_killed_once_in_the_middle_of_the_transfer()
     {
-        var slow = NodeSettings.Standard with { SyncKeysPerSecond = 100, SyncWindow = 4, MaxTransferRate = 100 << 10 };
+        var slow = NodeSettings.Standard with { SyncKeysPerSecond = 100, SyncWindow = 4, MaxTransferRate = 40 << 10 };
         await using var cluster = await EmbeddedCluster.StartAsync(Options(3) with { Settings = slow });
         string[] alive = [cluster["node1"].Url, cluster["node3"].Url];
         // Keys that are no longer written move only by transfer. Keys under load are also written under both rings.

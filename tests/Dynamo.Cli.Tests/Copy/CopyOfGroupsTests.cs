@@ -44,7 +44,14 @@ public sealed class CopyOfGroupsTests : CopyFixture
     {
         var impatient = NodeSettings.Standard with { RequestTimeout = TimeSpan.FromSeconds(1) };
         var (source, target) = (await Start("old", 3, onDisk: true, impatient), await Start("new"));
-        await source.CreateBucketType("t", Consistent);
+
+        // The creation can take longer than the short timeout, and then completes in the background.
+        await Eventually("the type is active", async () =>
+        {
+            await ToolRun.Of("bucket-type", "create", "t", "consistent=true", "--url", source["node1"].Url);
+            await ToolRun.Of("bucket-type", "activate", "t", "--url", source["node1"].Url);
+            return source.Nodes.All(static node => node.Port.BucketTypes.GetValueOrDefault("t") is { IsActive: true });
+        });
 
         // The only survivor misses the key, so no listing can reveal it.
         await Eventually("every node has its data", async () =>
