@@ -4,8 +4,6 @@ namespace Dynamo.Core;
 internal sealed class VectorScan(ConsensusNode node, ConsensusGroup?[] groups, NodeId reader, VectorsGet get)
     : ConsensusTask(node)
 {
-    private const int MinBacklog = 8;
-
     private readonly VectorTurn _turn = new(get.Query.Bucket, node.Now);
     private List<IndexRow> _written = [];
     private VoterState[] _states = [];
@@ -31,7 +29,7 @@ internal sealed class VectorScan(ConsensusNode node, ConsensusGroup?[] groups, N
     {
         TakeStates();
         var snapshot = range.Snapshot();
-        Offload(() => _nearest.Add(snapshot), RankOrShed);
+        Offload(() => _nearest.Add(snapshot), RankItems);
     }
 
     /// <summary>Scans the store, which is not a snapshot, so a group counts only if its role has not changed.</summary>
@@ -49,7 +47,7 @@ internal sealed class VectorScan(ConsensusNode node, ConsensusGroup?[] groups, N
                 if (!ReferenceEquals(reports[i], groups[i]?.State.Report)) _states[i] = default;
             }
 
-            RankOrShed();
+            RankItems();
         });
     }
 
@@ -96,14 +94,6 @@ internal sealed class VectorScan(ConsensusNode node, ConsensusGroup?[] groups, N
             if (!_hasEnded) work();
         },
         then, Fail);
-
-    // The oldest scan goes first, so in a long queue each would get its turn just before its timeout.
-    private void RankOrShed()
-    {
-        if (Query.Exact is not null && Node.Now - _turn.StartedAt > Node.Settings.RequestTimeout / 2
-            && Node.Vectors.CountOpen(Query.Bucket) >= MinBacklog) Fail();
-        else RankItems();
-    }
 
     private void RankItems()
     {

@@ -30,7 +30,7 @@ internal sealed class VectorScans(ConsensusNode node)
     {
         if (_open.ContainsKey((from, get.Id))) return;
         if (groups is null || _open.Count == MaxOpen || node.Store.KeysToIndex > 0
-            || CountOpen(get.Query.Bucket) == MaxOpenPerBucket)
+            || _open.Values.Count(other => other.Query.Bucket == get.Query.Bucket) == MaxOpenPerBucket)
         {
             node.Send(from, new VectorsReply(get.Id, [], [], 0));
             return;
@@ -40,8 +40,6 @@ internal sealed class VectorScans(ConsensusNode node)
         _open.Add((from, get.Id), scan);
         scan.Start();
     }
-
-    public int CountOpen(string bucket) => _open.Values.Count(scan => scan.Query.Bucket == bucket);
 
     public void OnEnded(NodeId reader, RequestId id) => _open.Remove((reader, id));
 
