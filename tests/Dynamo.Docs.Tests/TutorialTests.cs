@@ -102,7 +102,8 @@ public sealed partial class TutorialTests : IAsyncLifetime
         if (_cluster is not null) await _cluster.Terminate().WaitAsync(StepTimeout);
         _cluster?.Dispose();
         options += $" --http {_http} --dynamodb {_dynamoDb}";
-        if (Installed is null) options += $" --node-program '{Built("Dynamo.Node", "Dynamo.Node")}'";
+        var node = TestedNode.Launcher ?? Built("Dynamo.Node", "Dynamo.Node");
+        if (Installed is null) options += $" --node-program '{node}'";
         var output = Channel.CreateUnbounded<string>();
         _cluster = StartShell($"exec {Program} up {options}", output.Writer);
         return await ReadUntil("ready:", output.Reader);

@@ -8,6 +8,16 @@ namespace Dynamo.Node.Tests;
 /// <summary>A cluster of real node processes on free local ports, with a temporary data directory.</summary>
 public sealed class NodeProcesses : IAsyncDisposable
 {
+    // Background jobs log only the message of an exception, without its type.
+    private static readonly string[] MissingCode =
+    [
+        "MissingMethodException", "MissingFieldException", "MissingMemberException", "TypeLoadException",
+        "TypeInitializationException", "PlatformNotSupportedException", "EntryPointNotFoundException",
+        "missing native code", "missing metadata", "Reflection-based serialization", "JsonTypeInfo metadata",
+        "Dynamic code generation", "No parameterless constructor", "Could not load type", "Could not resolve type",
+        "Could not load file or assembly", "Could not resolve assembly", "type initializer", "AOT compiler",
+    ];
+
     private readonly string _folder = Directory.CreateTempSubdirectory("dynamo-nodes-").FullName;
     private readonly LaunchedProcess?[] _processes;
     private readonly int[] _httpPorts, _remotePorts;
@@ -48,7 +58,11 @@ public sealed class NodeProcesses : IAsyncDisposable
 
     public IEnumerable<int> Alive => Enumerable.Range(0, Count).Where(i => _processes[i] is { HasExited: false });
 
-    public static string Program { get; } = Path.Combine(
+    /// <summary>The node program under test, which is an assembly or an executable.</summary>
+    public static string Program => TestedNode.Launcher ?? ManagedProgram;
+
+    /// <summary>The assembly that was built with the tests.</summary>
+    public static string ManagedProgram { get; } = Path.Combine(
         AppContext.BaseDirectory.Replace(
             Path.Combine("tests", "Dynamo.Node.Tests"), Path.Combine("src", "Dynamo.Node"), StringComparison.Ordinal),
         "Dynamo.Node.dll");
@@ -74,7 +88,7 @@ public sealed class NodeProcesses : IAsyncDisposable
         KeyValuePair<string, string>[] environment = [new("DOTNET_TC_CallCountThreshold", "2710"), .. Environment];
         _processes[node]?.Dispose();
         _processes[node] = new LaunchedProcess(
-            ["dotnet", .. Arguments(node, settings)], line => _log.Enqueue($"{Name(node)}: {line}"), null, environment);
+            Command(node, settings), line => _log.Enqueue($"{Name(node)}: {line}"), null, environment);
     }
 
     /// <summary>The output of all nodes so far, oldest first.</summary>
@@ -167,11 +181,19 @@ public sealed class NodeProcesses : IAsyncDisposable
         _http.Dispose();
         Membership.Dispose();
         Directory.Delete(_folder, recursive: true);
+        AssertNoMissingCode(Log);
     }
 
-    private string[] Arguments(int node, string[] settings) =>
+    /// <summary>Fails if a node's output shows that trimming or Native AOT has removed something it needs.</summary>
+    public static void AssertNoMissingCode(string output)
+    {
+        foreach (var line in output.Split('\n'))
+            if (MissingCode.Any(line.Contains)) Assert.Fail($"The node lacks code or metadata: {line}");
+    }
+
+    private string[] Command(int node, string[] settings) =>
     [
-        Program,
+        .. TestedNode.CommandOf(Program),
         .. Config.Length > 0 ? (string[])["--config", Config] : [],
         "-D", $"dynamo.node.name={Name(node)}",
         "-D", $"dynamo.http.port={_httpPorts[node]}",

@@ -14,7 +14,7 @@ public sealed class OldGlibcTests : IDisposable
     [GlibcFact]
     public async Task The_node_the_doctor_and_commands_name_the_requirement()
     {
-        var (node, cli) = (Install(NodeProcesses.Program), Install(ProgramRun.Cli));
+        var (cli, node) = (Install(ProgramRun.Cli), Install(NodeProcesses.Program));
         var (config, data, port) = (At("node.conf"), At("data"), FreePorts.NextRow(1));
         await File.WriteAllTextAsync(config, $"""
             dynamo.node.name = node1
@@ -47,12 +47,18 @@ public sealed class OldGlibcTests : IDisposable
     {
         var from = Path.GetDirectoryName(program)!;
         var architecture = RuntimeInformation.ProcessArchitecture.ToString().ToLowerInvariant();
-        var library = $"runtimes/linux-{architecture}/native/libe_sqlite3.so";
-        Directory.CreateDirectory(Path.GetDirectoryName(At(library))!);
-        foreach (var file in Directory.GetFiles(from)) File.Copy(file, At(Path.GetFileName(file)), overwrite: true);
-        var bytes = File.ReadAllBytes(Path.Combine(from, library));
-        "GLIBC_2.99"u8.CopyTo(bytes.AsSpan(bytes.AsSpan().IndexOf("GLIBC_2.34"u8)));
-        File.WriteAllBytes(At(library), bytes);
+        string[] directories = [from, $"{from}/native", $"{from}/runtimes/linux-{architecture}/native"];
+        foreach (var file in directories.Where(Directory.Exists).SelectMany(Directory.GetFiles))
+        {
+            var copy = At(Path.GetRelativePath(from, file));
+            Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
+            File.Copy(file, copy, overwrite: true);
+            if (Path.GetFileName(file) != "libe_sqlite3.so") continue;
+            var bytes = File.ReadAllBytes(file);
+            "GLIBC_2.99"u8.CopyTo(bytes.AsSpan(bytes.AsSpan().IndexOf("GLIBC_2.34"u8)));
+            File.WriteAllBytes(copy, bytes);
+        }
+
         return At(Path.GetFileName(program));
     }
 }

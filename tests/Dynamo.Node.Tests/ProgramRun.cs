@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Dynamo.Testing;
 
 namespace Dynamo.Node.Tests;
 
@@ -7,14 +8,15 @@ internal sealed record ProgramRun(int ExitCode, string Output)
 {
     /// <summary>The built <c>dynamo</c> command.</summary>
     public static string Cli { get; } = Path.Combine(
-        Path.GetDirectoryName(NodeProcesses.Program)!.Replace(
+        Path.GetDirectoryName(NodeProcesses.ManagedProgram)!.Replace(
             Path.Combine("src", "Dynamo.Node"), Path.Combine("src", "Dynamo.Cli"), StringComparison.Ordinal),
         "dynamo.dll");
 
-    /// <summary>Runs an assembly, and kills it if it has not exited within two minutes.</summary>
-    public static async Task<ProgramRun> Of(string assembly, string[] arguments, string input = "")
+    /// <summary>Runs an assembly or an executable, and kills it if it has not exited within two minutes.</summary>
+    public static async Task<ProgramRun> Of(string program, string[] arguments, string input = "")
     {
-        using var process = Process.Start(new ProcessStartInfo("dotnet", [assembly, .. arguments])
+        string[] command = [.. TestedNode.CommandOf(program), .. arguments];
+        using var process = Process.Start(new ProcessStartInfo(command[0], command[1..])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,

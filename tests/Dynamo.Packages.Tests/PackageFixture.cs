@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Xml.Linq;
 using Dynamo.Build;
+using Dynamo.Testing;
 
 namespace Dynamo.Packages.Tests;
 
@@ -26,8 +27,12 @@ public sealed class PackageFixture : IAsyncLifetime
     /// <summary>The installed tool.</summary>
     public string Tool => Path.Combine(Folder, "tools", OperatingSystem.IsWindows() ? "dynamo.exe" : "dynamo");
 
+    /// <summary>The node program under test, which is an assembly or an executable.</summary>
+    public string NodeProgram => TestedNode.Launcher ?? BundledNode;
+
     /// <summary>The node program bundled with the tool.</summary>
-    public string NodeProgram => Directory.GetFiles(Path.GetDirectoryName(Tool)!, "Dynamo.Node.dll", SearchOption.AllDirectories).Single();
+    public string BundledNode =>
+        Directory.GetFiles(Path.GetDirectoryName(Tool)!, "Dynamo.Node.dll", SearchOption.AllDirectories).Single();
 
     /// <summary>The shopping cart sample, built from the packages.</summary>
     public Task<string> Shop => _shop.Value;
@@ -92,7 +97,7 @@ public sealed class PackageFixture : IAsyncLifetime
     {
         var folder = Directory.CreateDirectory(Path.Combine(Folder, "opt")).FullName;
         // The installed tool has both programs in one directory, like the publish output that the tarball is built from.
-        await Run("tar", "-xzf", Tarball.Write(Path.GetDirectoryName(NodeProgram)!, folder), "-C", folder);
+        await Run("tar", "-xzf", Tarball.Write(Path.GetDirectoryName(BundledNode)!, folder), "-C", folder);
         return Path.Combine(folder, Tarball.Name);
     }
 

@@ -154,7 +154,7 @@ public sealed class ShopTests(PackageFixture outside, ITestOutputHelper output)
 
     private void Start(NamespaceTestbed bed, int host, string program, params string[] arguments)
     {
-        var command = bed.Command(host, ["dotnet", program, .. arguments]);
+        var command = bed.Command(host, [.. TestedNode.CommandOf(program), .. arguments]);
         _processes.Add(new LaunchedProcess(command, line => _log.Enqueue($"{bed.Host(host)}: {line}")));
     }
 }

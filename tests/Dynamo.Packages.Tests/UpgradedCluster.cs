@@ -47,7 +47,8 @@ internal sealed class UpgradedCluster(string folder, ITestOutputHelper output, i
             arguments = [.. arguments, "-D", $"dynamo.dynamodb.port={_tablePorts[node]}"];
         _nodes[node]?.Dispose();
         _nodes[node] = new LaunchedProcess(
-            ["dotnet", program, .. arguments], line => _log.Enqueue($"node{node + 1}: {line}"), environment: LessJit);
+            [.. TestedNode.CommandOf(program), .. arguments],
+            line => _log.Enqueue($"node{node + 1}: {line}"), environment: LessJit);
     }
 
     /// <summary>Kills every node, and deletes its data directory.</summary>

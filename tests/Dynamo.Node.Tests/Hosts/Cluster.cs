@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
+using Dynamo.Node.Tests;
 using Dynamo.Testing;
 using Xunit.Abstractions;
 
@@ -13,7 +14,6 @@ internal sealed class Cluster(ITestOutputHelper? testOutput = null) : IDisposabl
     public const int Nodes = 3, ClientHost = Nodes + 1;
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
     private static readonly string Program = Path.Combine(AppContext.BaseDirectory, "Dynamo.Node.Tests.dll");
-    private static readonly string Node = BuildOutput("Dynamo.Node", "Dynamo.Node.dll"), Tool = BuildOutput("Dynamo.Cli", "dynamo.dll");
 
     private readonly ConcurrentDictionary<string, LaunchedProcess> _processes = new();
     private readonly ConcurrentQueue<string> _log = new();
@@ -59,10 +59,13 @@ internal sealed class Cluster(ITestOutputHelper? testOutput = null) : IDisposabl
             $"dynamo.node.name=node{node}", $"dynamo.cluster.members=[{members}]", "dynamo.cluster.partitions=64",
             "dynamo.storage.engine=memory", .. more,
         ];
-        string[] program = Clocks.TryGetValue(host, out var ahead) ? [Program, "node", ahead.ToString("c", CultureInfo.InvariantCulture)] : [Node];
+        string[] program = Clocks.TryGetValue(host, out var ahead)
+            ? ["dotnet", Program, "node", ahead.ToString("c", CultureInfo.InvariantCulture)]
+            : TestedNode.CommandOf(NodeProcesses.Program);
+        string[] limited = ["sh", "-c", $"ulimit -n {Files}; exec \"$@\"", "sh", .. program];
         Launch(
             process,
-            Network.On(Network.NameOf(host), ["sh", "-c", $"ulimit -n {Files}; exec \"$@\"", "sh", "dotnet", .. program, .. LaunchedProcess.NodeArguments(settings)]),
+            Network.On(Network.NameOf(host), [.. limited, .. LaunchedProcess.NodeArguments(settings)]),
             line => _ = line.Contains(" listening on ", StringComparison.Ordinal) && started.TrySetResult());
         await started.Task.WaitAsync(Timeout);
     }
@@ -72,7 +75,7 @@ internal sealed class Cluster(ITestOutputHelper? testOutput = null) : IDisposabl
     {
         ConcurrentQueue<string> output = [], errors = [];
         using var process = new LaunchedProcess(
-            Network.On(Network.NameOf(host), ["dotnet", Tool, .. command]), output.Enqueue, errors.Enqueue);
+            Network.On(Network.NameOf(host), ["dotnet", ProgramRun.Cli, .. command]), output.Enqueue, errors.Enqueue);
         process.Input.Close();
         await process.Exited.WaitAsync(Timeout);
         return string.Concat(output.Concat(errors).Select(static line => line + '\n'));
@@ -137,10 +140,8 @@ internal sealed class Cluster(ITestOutputHelper? testOutput = null) : IDisposabl
         foreach (var name in _processes.Keys) Kill(name).GetAwaiter().GetResult();
         testOutput?.WriteLine(Log);
         Network.Dispose();
+        NodeProcesses.AssertNoMissingCode(Log);
     }
-
-    private static string BuildOutput(string project, string program) => Path.Combine(
-        AppContext.BaseDirectory.Replace(Path.Combine("tests", "Dynamo.Node.Tests"), Path.Combine("src", project), StringComparison.Ordinal), program);
 
     private LaunchedProcess Launch(string name, string[] command, Action<string> onOutput) =>
         _processes[name] = new LaunchedProcess(
