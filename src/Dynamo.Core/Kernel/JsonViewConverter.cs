@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -15,8 +16,12 @@ internal interface IJsonView
 /// <summary>Serializes the client's result types with the caller's options, such as its naming policy.</summary>
 /// <remarks>It is public because the code that is generated for a <c>JsonSerializerContext</c> creates it.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
+[UnconditionalSuppressMessage("Trimming", "IL2026", Justification = NotInNode)]
+[UnconditionalSuppressMessage("AOT", "IL3050", Justification = NotInNode)]
 public sealed class JsonViewConverter : JsonConverterFactory
 {
+    internal const string NotInNode = "Only applications serialize these types. No JSON context of the node has one.";
+
     private static readonly ConditionalWeakTable<JsonSerializerOptions, JsonSerializerOptions> Extended = [];
 
     public override bool CanConvert(Type typeToConvert) => typeof(IJsonView).IsAssignableFrom(typeToConvert);

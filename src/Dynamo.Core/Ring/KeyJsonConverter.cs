@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -11,6 +12,8 @@ namespace Dynamo.Core;
 /// A key of a sorted bucket adds <c>"sorted":true</c>.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
+[UnconditionalSuppressMessage("Trimming", "IL2026", Justification = JsonViewConverter.NotInNode)]
+[UnconditionalSuppressMessage("AOT", "IL3050", Justification = JsonViewConverter.NotInNode)]
 public sealed class KeyJsonConverter : JsonConverter<Key>
 {
     public override void Write(Utf8JsonWriter writer, Key value, JsonSerializerOptions options)

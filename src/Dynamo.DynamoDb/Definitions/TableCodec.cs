@@ -1,6 +1,8 @@
 using System.Buffers;
 using System.Collections.Immutable;
 using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 
 namespace Dynamo.DynamoDb;
 
@@ -18,23 +20,19 @@ internal static class TableCodec
     private const int Format = 1, FormatWithHistory = 2, FormatWithReplicas = 3, FormatWithOffsite = 4;
     private const int NewestFormat = 5;
 
-    private static readonly JsonSerializerOptions Options = new()
-    {
-        PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
-        RespectNullableAnnotations = true,
-        RespectRequiredConstructorParameters = true,
-    };
+    /// <summary>The source of the JSON metadata, which is set when the assembly is loaded.</summary>
+    public static Func<JsonSerializerContext> Context { private get; set; } = null!;
 
     /// <summary>Returns the JSON of a part of a table's history.</summary>
-    public static byte[] Serialize<T>(T value) => JsonSerializer.SerializeToUtf8Bytes(value, Options);
+    public static byte[] Serialize<T>(T value) => JsonSerializer.SerializeToUtf8Bytes(value, TypeOf<T>());
 
     /// <summary>Reads the result of <see cref="Serialize"/>.</summary>
     public static T Deserialize<T>(string json) =>
-        JsonSerializer.Deserialize<T>(json, Options) ?? throw new FormatException("A member is null.");
+        JsonSerializer.Deserialize(json, TypeOf<T>()) ?? throw new FormatException("A member is null.");
 
     /// <inheritdoc cref="Deserialize{T}(string)"/>
     public static T Deserialize<T>(JsonElement json) =>
-        json.Deserialize<T>(Options) ?? throw new FormatException("A member is null.");
+        json.Deserialize(TypeOf<T>()) ?? throw new FormatException("A member is null.");
 
     /// <summary>Returns a definition's stored value. Equal definitions have equal values.</summary>
     public static Value Encode(TableDefinition table)
@@ -62,6 +60,8 @@ internal static class TableCodec
             throw ApiException.Internal($"A table definition is malformed: {error.Message}");
         }
     }
+
+    private static JsonTypeInfo<T> TypeOf<T>() => (JsonTypeInfo<T>)Context().Options.GetTypeInfo(typeof(T));
 
     private static void Write(Utf8JsonWriter json, TableDefinition table)
     {
@@ -115,11 +115,11 @@ internal static class TableCodec
     {
         if (value is null) return;
         json.WritePropertyName(name);
-        JsonSerializer.Serialize(json, value, Options);
+        JsonSerializer.Serialize(json, value, TypeOf<T>());
     }
 
     private static T? ReadOptional<T>(JsonElement json, string name) =>
-        json.TryGetProperty(name, out var member) ? member.Deserialize<T>(Options) : default;
+        json.TryGetProperty(name, out var member) ? member.Deserialize(TypeOf<T>()) : default;
 
     private static TableDefinition ReadTable(JsonElement json)
     {

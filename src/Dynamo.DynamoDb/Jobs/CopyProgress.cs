@@ -10,10 +10,10 @@ internal sealed record CopyProgress(long[] Cuts, bool Verifies)
     public UndoCursor? Undone { get; init; }
 
     /// <summary>The encoded <see cref="TaskTotals"/> of the source, once it has been copied.</summary>
-    public byte[] Scanned { get; init; } = [];
+    public byte[] Scanned { get; set; } = [];
 
     /// <summary>The encoded <see cref="TaskTotals"/> of a finished backup.</summary>
-    public byte[] Counted { get; init; } = [];
+    public byte[] Counted { get; set; } = [];
 }
 
 /// <summary>The stages of a backup or restore, in their order. The numbers are stored.</summary>

@@ -49,7 +49,7 @@ internal sealed record SplitScan(
 internal sealed record TaskPart(int Partition, string Holder, DateTimeOffset At, byte[]? After, byte[] Totals)
 {
     /// <summary>The partition in which the scan continues.</summary>
-    public int Next { get; init; } = Partition;
+    public int Next { get; set; } = Partition;
 
     /// <inheritdoc cref="TaskState.Context"/>
     [JsonIgnore]

@@ -131,7 +131,7 @@ internal static class TaskSummaries
 internal sealed record TaskFailure(string Kind, string Id, string Table, string Error, DateTimeOffset At)
 {
     /// <summary>The time of the first in this series of failures.</summary>
-    public DateTimeOffset Since { get; init; } = At;
+    public DateTimeOffset Since { get; set; } = At;
 
     /// <summary>Whether the task has kept failing, or has been abandoned.</summary>
     public bool IsLasting { get; init; }

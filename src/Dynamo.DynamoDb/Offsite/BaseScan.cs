@@ -14,7 +14,7 @@ internal sealed record BaseScan(string TimelineId, string Table, long Round)
     public int Partition { get; init; }
 
     /// <summary>The name after which the scan continues in the partition, or null at its end.</summary>
-    public byte[]? After { get; init; } = [];
+    public byte[]? After { get; set; } = [];
 
     private ReadOnlyMemory<byte> Context { get; init; }
 

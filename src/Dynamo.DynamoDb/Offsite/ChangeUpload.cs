@@ -92,8 +92,8 @@ internal sealed class ChangeUpload(
     private Task<string> Put(string kind, ReadOnlyMemory<byte> content) =>
         service.Jobs.Retry(() => timeline.Put(Timeline.GroupOf(state.NextRound(), kind), content), cancel);
 
-    private sealed record LogPosition(string Log, long[] Pages);
+    internal sealed record LogPosition(string Log, long[] Pages);
 
-    private sealed record RoundCheckpoint(
+    internal sealed record RoundCheckpoint(
         string? Previous, string? PreviousManifest, ChangePack Pack, Dictionary<string, LogPosition> Reached);
 }

@@ -15,7 +15,7 @@ internal sealed record OffsiteManifest(long Round, DateTimeOffset Time, string? 
     public string? Snapshot { get; init; }
 
     /// <summary>The tables that differ from the snapshot, by id. Null stands for a deleted table.</summary>
-    public Dictionary<string, OffsiteTable?> Changed { get; init; } = [];
+    public Dictionary<string, OffsiteTable?> Changed { get; set; } = [];
 
     /// <summary>The size of <see cref="Changed"/>, summed over all manifests since the snapshot.</summary>
     public int ChangedInAll { get; init; }
@@ -44,7 +44,7 @@ internal sealed record OffsiteTable(string Name, string Definition)
     public string? Log { get; init; }
 
     /// <summary>The number of each shard's first page after the cut.</summary>
-    public long[] Ends { get; init; } = [];
+    public long[] Ends { get; set; } = [];
 
     /// <summary>The base from which the table is restored, or null if the table is unprotected.</summary>
     public OffsiteBase? Base { get; init; }

@@ -68,7 +68,7 @@ internal sealed record OffsiteRestoreState(
     public int Tables { get; init; }
 
     /// <summary>The tables that are left out, because they have no base.</summary>
-    public string[] Skipped { get; init; } = [];
+    public string[] Skipped { get; set; } = [];
 
     /// <summary>The reason why the restore has failed or is being retried, or null.</summary>
     public string? Error { get; init; }

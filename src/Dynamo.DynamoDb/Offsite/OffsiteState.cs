@@ -22,7 +22,7 @@ internal sealed record OffsiteState(string Timeline, string Location, long Gener
     public string? ExpiryError { get; init; }
 
     /// <summary>The addresses of the nodes in the last round. A cluster with none of them is a copy.</summary>
-    public string[] Addresses { get; init; } = [];
+    public string[] Addresses { get; set; } = [];
 
     public bool IsStopped { get; init; }
 
@@ -30,7 +30,7 @@ internal sealed record OffsiteState(string Timeline, string Location, long Gener
     public OffsiteCommit? Commit { get; init; }
 
     /// <summary>The time of that round. All earlier changes are archived.</summary>
-    public DateTimeOffset ArchivedUntil { get; init; } = StartedAt;
+    public DateTimeOffset ArchivedUntil { get; set; } = StartedAt;
 
     /// <summary>Whether that round has a <see cref="OffsiteTable.NextBase"/>.</summary>
     public bool WantsBases { get; init; }
@@ -39,7 +39,7 @@ internal sealed record OffsiteState(string Timeline, string Location, long Gener
     public OffsiteCommit? Point { get; init; }
 
     /// <summary>The tables that it or the last round lacks.</summary>
-    public string[] Unprotected { get; init; } = [];
+    public string[] Unprotected { get; set; } = [];
 
     public DateTimeOffset? ImageAt { get; init; }
 

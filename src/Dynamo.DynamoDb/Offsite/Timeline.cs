@@ -261,5 +261,5 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
 
     private static string HashOf(byte[] bytes) => Convert.ToHexStringLower(SHA256.HashData(bytes));
 
-    private sealed record Marker(int Format, string Nonce, bool Encrypted);
+    internal sealed record Marker(int Format, string Nonce, bool Encrypted);
 }

@@ -75,7 +75,7 @@ internal sealed record ReplicaReport(ReplicaSet Replicas, SharedSettings Setting
     public ReplicaCursor? Cursor { get; init; }
 
     /// <summary>The ends of the replica's log after a drain, if one was requested.</summary>
-    public ImmutableArray<long> Ends { get; init; } = [];
+    public ImmutableArray<long> Ends { get; set; } = [];
 
     /// <summary>The age of the replica's oldest change that the peer has not confirmed, or null if unknown.</summary>
     public double? LagSeconds { get; init; }

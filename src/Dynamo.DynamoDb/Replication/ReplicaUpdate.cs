@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Nodes;
 
 namespace Dynamo.DynamoDb;
 
@@ -122,7 +123,7 @@ internal static class ReplicaUpdate
     private static async Task<TableDefinition> Delete(ApiCall call, TableDefinition table, Replica peer)
     {
         var local = new LocalReplica(call.Service, table);
-        var json = JsonSerializer.Serialize(new { TableName = table.Name });
+        var json = new JsonObject { ["TableName"] = table.Name }.ToJsonString();
 
         // This detects a copy of the cluster that was started from disk snapshots.
         await local.Verify((await local.Sync(peer)).Cursor);

@@ -41,7 +41,7 @@ internal sealed record TransferRecord(
     public int Partition { get; init; }
 
     /// <summary>The name after which it does, or null once all data files are written.</summary>
-    public byte[]? After { get; init; } = [];
+    public byte[]? After { get; set; } = [];
 
     /// <summary>The number of items read, including those that are invalid or filtered out.</summary>
     public long Processed { get; init; }
@@ -52,7 +52,7 @@ internal sealed record TransferRecord(
     public long Bytes { get; init; }
 
     /// <summary>The first errors in an import's files.</summary>
-    public string[] Errors { get; init; } = [];
+    public string[] Errors { get; set; } = [];
 
     /// <summary>The time at which an export's data files were complete, or null.</summary>
     public DateTimeOffset? WrittenAt { get; init; }

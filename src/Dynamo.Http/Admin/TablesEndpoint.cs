@@ -8,9 +8,6 @@ namespace Dynamo.Http;
 /// <summary>The tables of the DynamoDB API, whether or not this node has a port for that API.</summary>
 internal static class TablesEndpoint
 {
-    private static readonly JsonSerializerOptions SnakeCase =
-        new() { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
-
     /// <summary>Handles POST /admin/dynamodb. The operation demands any permission beyond reading.</summary>
     public static Task Call(HttpRequestContext ctx) => ctx.Node.TableApi()?.Serve(ctx.Http, ctx.Grant)
         ?? HttpResponses.Failure(ctx, new NotReady($"The DynamoDB API of {ctx.Node.Self} has not started."));
@@ -71,13 +68,13 @@ internal static class TablesEndpoint
         if (!listing.Triggers.IsEmpty)
         {
             json.WritePropertyName("triggers");
-            JsonSerializer.Serialize(json, listing.Triggers, SnakeCase);
+            JsonSerializer.Serialize(json, listing.Triggers, AdminJsonContext.Default.ImmutableArrayTriggerSummary);
         }
 
         if (listing.Offsite is { } offsite)
         {
             json.WritePropertyName("offsite");
-            JsonSerializer.Serialize(json, offsite, SnakeCase);
+            JsonSerializer.Serialize(json, offsite, AdminJsonContext.Default.OffsiteSummary);
         }
 
         if (view is not { FormatLevel: >= GroupOwners.Level }) return;

@@ -11,12 +11,6 @@ internal sealed record ValueEdit
     private const string Usage = "The body must be a JSON object with any of context, base, value, content_type, "
         + "content_encoding, metadata, index, links and ttl.";
 
-    private static readonly JsonSerializerOptions JsonOptions = new()
-    {
-        PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
-        UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
-    };
-
     /// <summary>The causal context of the versions to replace.</summary>
     public byte[]? Context { get; init; }
 
@@ -51,7 +45,7 @@ internal sealed record ValueEdit
         edit = null!;
         try
         {
-            edit = JsonSerializer.Deserialize<ValueEdit>(json, JsonOptions)!;
+            edit = JsonSerializer.Deserialize(json, AdminJsonContext.Default.ValueEdit)!;
             return edit is null ? DynamoError.Invalid(Usage) : null;
         }
         catch (JsonException ex)

@@ -24,7 +24,7 @@ internal static class TopEndpoint
     {
         using var deadline = new CancellationTokenSource(PeerTimeout, ctx.Options.Time);
         var report = await top.Collect(view, minutes, rows, deadline.Token).ConfigureAwait(false);
-        await HttpResponses.Json(ctx, json => JsonSerializer.Serialize(json, report, TopReport.JsonOptions))
+        await HttpResponses.Json(ctx, json => JsonSerializer.Serialize(json, report, TopReport.JsonType))
             .ConfigureAwait(false);
     }
 

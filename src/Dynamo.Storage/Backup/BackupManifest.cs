@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Dynamo.Core;
 using Dynamo.Platform;
 
@@ -30,12 +31,10 @@ public sealed record BackupManifest
     // Releases without encryption reject this format by its number.
     private const int EncryptedFormat = 6;
 
-    private static readonly JsonSerializerOptions Json = new()
-    {
-        WriteIndented = true, PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
-    };
+    private static JsonTypeInfo<BackupManifest> Json => StorageJsonContext.Default.BackupManifest;
 
-    public int Format { get; init; } = PresentFormat;
+    // The generated JSON reader passes zero or null for a member that is missing from a manifest.
+    public int Format { get; init => field = value == 0 ? PresentFormat : value; } = PresentFormat;
 
     public required string Node { get; init; }
 
@@ -61,7 +60,7 @@ public sealed record BackupManifest
     public required string Ring { get; init; }
 
     /// <summary>The remote cluster linked for cross-cluster replication; "" for none.</summary>
-    public string LinkedWith { get; init; } = "";
+    public string LinkedWith { get; init => field = value ?? ""; } = "";
 
     /// <summary>The number of records, including tombstones.</summary>
     public required long Records { get; init; }

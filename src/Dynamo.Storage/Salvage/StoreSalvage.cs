@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using Dynamo.Core;
 using Dynamo.Platform;
 
@@ -22,11 +23,7 @@ internal static class StoreSalvage
     // The directory in which a node looks for a backup to import. See RestoredFolder.
     private const string Staged = "restored";
 
-    private static readonly JsonSerializerOptions Json = new()
-    {
-        WriteIndented = true,
-        PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
-    };
+    private static JsonTypeInfo<SalvageReport> Json => StorageJsonContext.Default.SalvageReport;
 
     /// <summary>Returns the remedy for a database that does not open because it or its logs are damaged.</summary>
     public static string AdviceFor(string database) =>

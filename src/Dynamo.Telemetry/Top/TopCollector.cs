@@ -23,7 +23,7 @@ internal sealed class TopCollector(NodeId self, TopRecorder recorder, Action<Nod
     }
 
     private void Respond(NodeId to, TopGet get) =>
-        send(to, new TopGetReply(get.Id, JsonSerializer.Serialize(recorder.Read(get.Minutes), TopReport.JsonOptions)));
+        send(to, new TopGetReply(get.Id, JsonSerializer.Serialize(recorder.Read(get.Minutes), TopReport.JsonType)));
 
     private async Task<TopReport> Query(NodeId node, ClusterView view, int minutes, CancellationToken deadline)
     {
@@ -34,7 +34,7 @@ internal sealed class TopCollector(NodeId self, TopRecorder recorder, Action<Nod
         if (response is not TopGetReply reply) return Missing("it did not respond");
         try
         {
-            return JsonSerializer.Deserialize<TopReport>(reply.Report, TopReport.JsonOptions)
+            return JsonSerializer.Deserialize<TopReport>(reply.Report, TopReport.JsonType)
                 ?? throw new JsonException();
         }
         catch (JsonException)

@@ -1,4 +1,4 @@
-using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 
 namespace Dynamo.Telemetry;
 
@@ -10,29 +10,25 @@ internal sealed record TopReport
 
     private const int MaxCallersOfKey = 5;
 
-    public static JsonSerializerOptions JsonOptions { get; } = new()
-    {
-        PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
-        RespectNullableAnnotations = true,
-    };
+    public static JsonTypeInfo<TopReport> JsonType => TopJsonContext.Default.TopReport;
 
     /// <summary>The length of the period.</summary>
     public long Seconds { get; init; }
 
     /// <summary>The members whose requests are not included.</summary>
-    public IReadOnlyList<MissingNode> Missing { get; init; } = [];
+    public IReadOnlyList<MissingNode> Missing { get; set; } = [];
 
-    public IReadOnlyList<TopKey> HotKeys { get; init; } = [];
+    public IReadOnlyList<TopKey> HotKeys { get; set; } = [];
 
-    public IReadOnlyList<TopKey> ThrottledKeys { get; init; } = [];
+    public IReadOnlyList<TopKey> ThrottledKeys { get; set; } = [];
 
-    public IReadOnlyList<TopLoad> Tables { get; init; } = [];
+    public IReadOnlyList<TopLoad> Tables { get; set; } = [];
 
-    public IReadOnlyList<TopLoad> Callers { get; init; } = [];
+    public IReadOnlyList<TopLoad> Callers { get; set; } = [];
 
-    public IReadOnlyList<TopRequest> Slowest { get; init; } = [];
+    public IReadOnlyList<TopRequest> Slowest { get; set; } = [];
 
-    public IReadOnlyList<TopRequest> Wasteful { get; init; } = [];
+    public IReadOnlyList<TopRequest> Wasteful { get; set; } = [];
 
     /// <summary>Adds up the reports of several minutes or nodes, and keeps the first rows of each list.</summary>
     public static TopReport Merge(IReadOnlyList<TopReport> parts, int rows = MaxRows) => new()
@@ -84,11 +80,11 @@ internal sealed record TopLoad(string Kind, string Name, long Requests, long Thr
 /// <summary>One request, or the totals of similar ones with the details of the latest.</summary>
 internal sealed record TopRequest(string Kind, string Name, string Caller, string Operation, string Outcome)
 {
-    public string Key { get; init; } = "";
+    public string Key { get; set; } = "";
 
-    public string Expression { get; init; } = "";
+    public string Expression { get; set; } = "";
 
-    public long Requests { get; init; } = 1;
+    public long Requests { get; set; } = 1;
 
     public long Scanned { get; init; }
 
@@ -98,11 +94,11 @@ internal sealed record TopRequest(string Kind, string Name, string Caller, strin
 
     public DateTime Time { get; init; }
 
-    public string Node { get; init; } = "";
+    public string Node { get; set; } = "";
 
-    public string Address { get; init; } = "";
+    public string Address { get; set; } = "";
 
-    public string RequestId { get; init; } = "";
+    public string RequestId { get; set; } = "";
 
     internal (string, string, string, string, string) Shape => (Kind, Name, Caller, Operation, Expression);
 

@@ -12,7 +12,7 @@ internal sealed record TableHistory(LogId Log, long Generation)
     private const int MinShards = 4;
 
     /// <summary>The streams that are still readable, oldest first. Only the last can be enabled.</summary>
-    public ImmutableArray<StreamDefinition> Streams { get; init; } = [];
+    public ImmutableArray<StreamDefinition> Streams { get; set; } = [];
 
     /// <summary>The recovery period in days, or 0 if point-in-time recovery is disabled.</summary>
     public int RecoveryDays { get; init; }
@@ -34,7 +34,7 @@ internal sealed record TableHistory(LogId Log, long Generation)
     public IReadOnlyList<int>? InitialPartitions { get; init; }
 
     /// <summary>The logs of earlier generations, which have yet to be deleted.</summary>
-    public ImmutableArray<LogId> ObsoleteLogs { get; init; } = [];
+    public ImmutableArray<LogId> ObsoleteLogs { get; set; } = [];
 
     /// <summary>Returns a new log for a cluster of the given size. One node publishes each shard.</summary>
     public static LogId NewLog(int nodes) =>
@@ -98,7 +98,7 @@ internal sealed record StreamDefinition(string ViewType, DateTimeOffset CreatedA
     public DateTimeOffset? DisabledAt { get; init; }
 
     /// <summary>The number after each shard's last page, or none while the stream is enabled or disabling.</summary>
-    public ImmutableArray<long> Ends { get; init; } = [];
+    public ImmutableArray<long> Ends { get; set; } = [];
 
     public string Label() => CreatedAt.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff", CultureInfo.InvariantCulture);
 

@@ -14,7 +14,7 @@ internal sealed record TriggerDefinition(string Name, TriggerOptions Options)
     public static readonly TimeSpan MaxRetention = TimeSpan.FromDays(7);
 
     /// <summary>A random id that names the cursors. Accepting a gap replaces it.</summary>
-    public string Id { get; init; } = "";
+    public string Id { get; set; } = "";
 
     /// <summary>The stream's <see cref="StreamDefinition.CreatedAt"/>.</summary>
     public DateTimeOffset Stream { get; init; }
@@ -23,10 +23,10 @@ internal sealed record TriggerDefinition(string Name, TriggerOptions Options)
     public long Generation { get; init; }
 
     /// <summary>The addresses of some nodes. A cluster with none of them is a copy, and sends nothing.</summary>
-    public IReadOnlyList<string> Addresses { get; init; } = [];
+    public IReadOnlyList<string> Addresses { get; set; } = [];
 
     /// <summary>The position of each shard that has no cursor yet.</summary>
-    public ImmutableArray<ShardIterator> Starts { get; init; } = [];
+    public ImmutableArray<ShardIterator> Starts { get; set; } = [];
 
     /// <summary>A number that grows with every change, which restarts the delivery from the cursors.</summary>
     public int Revision { get; init; }
