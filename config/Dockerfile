@@ -4,7 +4,8 @@
 #   docker run -d --name node1 --stop-timeout 45 -p 127.0.0.1:8098:8098 -v node1:/var/lib/dynamo \
 #     -e HTTP_HOST='*' -e DYNAMO_HTTP_TOKEN=SECRET dynamo
 #
-# This starts a single-node cluster; config/compose.yaml has three nodes. Add --platform linux/arm64 to cross-build.
+# This starts a single-node cluster; config/compose.yaml has three nodes. Add --platform linux/arm64 to cross-build,
+# which leaves out the native node.
 #
 # Dynamo.Client uses port 9001, which the token does not protect. Like HTTP, it is opened on request:
 #
@@ -15,12 +16,14 @@
 #   docker run -d -p 127.0.0.1:8000:8000 -e HTTP_HOST='*' -e DYNAMODB_PORT=8000 dynamo
 FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:10.0 AS build
 ARG TARGETARCH
+RUN apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev
 WORKDIR /source
 COPY . .
 # Precompiled code lets a restarted node serve without first waiting for the JIT compiler.
 ARG PUBLISH="--arch $TARGETARCH --no-self-contained -p:PublishReadyToRun=true -p:PackAsTool=false"
 RUN dotnet publish src/Dynamo.Node -c Release -o /app $PUBLISH \
   && dotnet publish src/Dynamo.Cli -c Release -o /app $PUBLISH \
+  && sh src/Dynamo.Node/Native/publish /app "linux-$(echo "$TARGETARCH" | sed s/amd64/x64/)" \
   && mkdir -p /volume/dynamo
 
 # This stage runs no command, so a cross-build needs no emulator.
@@ -42,5 +45,5 @@ EXPOSE 8098 9001 8000
 # dynamo.http.shutdown-delay and drain-timeout: 45 s by default. Without --stop-timeout, Docker kills it after 10 s.
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=10s --timeout=3s --start-period=30s --retries=3 CMD ["bash", "/app/healthcheck.sh"]
-ENTRYPOINT ["dotnet", "Dynamo.Node.dll"]
+ENTRYPOINT ["/app/Dynamo.Node"]
 CMD ["--config", "/etc/dynamo/node.conf"]

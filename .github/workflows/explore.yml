@@ -37,6 +37,17 @@ jobs:
           global-json-file: global.json
       - run: dotnet test -c Release tests/Dynamo.Simulation.Tests --filter Schedule=Nightly
 
+  native:
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-dotnet@v4
+        with:
+          global-json-file: global.json
+      - uses: mamba-org/setup-micromamba@v2
+      - run: .ci/as-root ./build.sh test --native
+
   models:
     runs-on: ubuntu-latest
     timeout-minutes: 15

@@ -38,14 +38,18 @@ jobs:
   release:
     needs: [version, test, platforms]
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-dotnet@v4
         with:
           global-json-file: global.json
       - uses: azure/setup-helm@v4
-      - run: ./build.sh release && ./build.sh docs
+      # The tests of the native node install their S3 server with micromamba.
+      - uses: mamba-org/setup-micromamba@v2
+      - run: .ci/as-root sh -c './build.sh release && ./build.sh docs'
+        env:
+          DYNAMO_FAIL_ON_SKIP: 1
       - uses: actions/upload-artifact@v4
         with:
           name: dynamo-release
@@ -83,7 +87,7 @@ jobs:
       - run: .ci/smoke-test archive artifacts/*-${{ matrix.runtime }}.tar.gz "$RELEASE"
 
   image:
-    needs: [version, test, platforms]
+    needs: [version, release]
     env:
       RELEASE: ${{ needs.version.outputs.version }}
     runs-on: ubuntu-latest

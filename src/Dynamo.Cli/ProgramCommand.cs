@@ -10,8 +10,10 @@ internal sealed record ProgramCommand(string Executable, string[] Arguments)
         if (!program.EndsWith(".dll", StringComparison.OrdinalIgnoreCase)) return new ProgramCommand(program, []);
 
         // A self-contained program has the runtime beside it, and must be started by its own executable.
+        // Beside a native node, that executable is the launcher, which selects the build.
         var directory = Path.GetDirectoryName(Path.GetFullPath(program))!;
-        if (File.Exists(Path.Combine(directory, "System.Private.CoreLib.dll")))
+        if (File.Exists(Path.Combine(directory, "System.Private.CoreLib.dll"))
+            || File.Exists(Path.Combine(directory, "native", Path.GetFileNameWithoutExtension(program))))
             return new ProgramCommand(Path.ChangeExtension(program, OperatingSystem.IsWindows() ? ".exe" : null), []);
 
         var host = Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") is { Length: > 0 } path ? path : "dotnet";

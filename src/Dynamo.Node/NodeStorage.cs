@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Dynamo.Actors;
 using Dynamo.Storage;
 using Dynamo.Telemetry;
@@ -58,9 +59,7 @@ internal sealed class NodeStorage(NodeConfig config) : IDisposable
         else
         {
             if (PersistenceStartup.HoldsDataOf(storage.Folder))
-                Report(
-                    EventLevel.Info,
-                    await PersistenceStartup.ConvertToSqlite(OptionsFor(storage)).ConfigureAwait(false));
+                Report(EventLevel.Info, await ConvertToSqlite(storage).ConfigureAwait(false));
             _engine = SqliteEngine.Open(storage);
             if (_engine is SqliteEngine { RecoverySummary: { } summary })
                 Log(new NodeEvent(EventLevel.Info, EventNames.StoreReplayed, "dynamo.store", summary, ("node", config.Node.Self)));
@@ -98,11 +97,22 @@ internal sealed class NodeStorage(NodeConfig config) : IDisposable
 
     private async Task OpenPersistence(SqliteOptions storage, bool erases)
     {
-        var engine =
-            await PersistenceStartup.Open(OptionsFor(storage), message => Report(EventLevel.Info, message), erases)
-            .ConfigureAwait(false);
+        var engine = await StartPersistence(storage, erases).ConfigureAwait(false);
         (_engine, Lost) = (engine, engine.Lost);
     }
+
+    // The native compiler evaluates these conditions, and leaves out the engine and its database drivers.
+    private Task<AkkaPersistenceEngine> StartPersistence(SqliteOptions storage, bool erases) =>
+        RuntimeFeature.IsDynamicCodeSupported
+            ? PersistenceStartup.Open(OptionsFor(storage), message => Report(EventLevel.Info, message), erases)
+            : throw NeedsManagedBuild();
+
+    private Task<string> ConvertToSqlite(SqliteOptions storage) => RuntimeFeature.IsDynamicCodeSupported
+        ? PersistenceStartup.ConvertToSqlite(OptionsFor(storage))
+        : throw NeedsManagedBuild();
+
+    private static StorageOpenException NeedsManagedBuild() => new(
+        "The native build has no akka-persistence engine. Start the node with dynamo-node, which selects the build.");
 
     private PersistenceOptions OptionsFor(SqliteOptions storage)
     {

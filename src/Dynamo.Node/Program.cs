@@ -9,6 +9,8 @@ using Dynamo.Telemetry;
 
 const int clean = 0, failed = 1, invalidConfig = 2, portInUse = 3, folderUnusable = 4, fatalFault = 5;
 
+if (args is [ManagedFallback.Probe, .. var probed]) return Print(ManagedFallback.ReasonFor(probed));
+
 // Registered first, so that a signal during a slow start stops the node as cleanly as a later one.
 var stop = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
 var stoppedAt = 0L;
@@ -54,6 +56,7 @@ async Task<int> Run(CommandLine command)
     using var traces = TraceExport.Start(config, Console.Out, Console.Error);
     await using var node = await HostedNode.StartAsync(config, log: null, reloads: true);
     started.SetResult(node);
+    ManagedFallback.Report(node.Actors);
     Print($"{self} listening on {node.ListenUrl} ({node.Actors.Address})");
     if (node.DynamoDbUrl.Length > 0) Print($"{self} serves the DynamoDB API on port {new Uri(node.DynamoDbUrl).Port}");
     ParentPipe.Watch(() => stop.TrySetResult());

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using Dynamo.Actors;
 using Dynamo.Core;
 using Dynamo.DynamoDb;
@@ -15,7 +16,8 @@ namespace Dynamo.Node;
 internal sealed class WarmUp(DynamoSystem node, BackupJob backups, NodeConfig config)
 {
     // Enough keys to be the proposer of some and not of others. Optimized code is compiled later, in the background.
-    private const int Rounds = 32;
+    // The native node compiles nothing, and only checks that it can reach a majority.
+    private static readonly int Rounds = RuntimeFeature.IsDynamicCodeCompiled ? 32 : 1;
 
     // A busy node needs the whole timeout, but one whose peers are down would gain nothing from it.
     private const int StallDivisor = 6;

@@ -6,28 +6,10 @@ namespace Dynamo.Platform;
 /// <summary>The numeric user and group that own a file on Linux, for which .NET has no API.</summary>
 internal readonly record struct FileOwner(uint User, uint Group)
 {
-    // Unlike that of stat(2), the result of statx(2) has the same layout on every architecture.
-    private const int CurrentDirectory = -100, UserAndGroup = 0x18, ResultWords = 64, UserWord = 5, GroupWord = 6;
-
     public bool IsRoot => User == 0;
 
     /// <summary>Returns the owner of a file or of a link's target; null if it is missing or cannot be determined.</summary>
-    public static FileOwner? Of(string path)
-    {
-        if (!OperatingSystem.IsLinux()) return null;
-        var result = new uint[ResultWords];
-        try
-        {
-            return Stat(CurrentDirectory, Native(path), 0, UserAndGroup, result) == 0
-                ? new FileOwner(result[UserWord], result[GroupWord])
-                : null;
-        }
-        catch (EntryPointNotFoundException)
-        {
-            // Older versions of musl lack the function.
-            return null;
-        }
-    }
+    public static FileOwner? Of(string path) => FileStatus.Of(path)?.Owner;
 
     /// <summary>Attempts to give a file to this owner, without following a symbolic link.</summary>
     public bool TryAssign(string path) => ChangeOwner(Native(path), User, Group) == 0;
@@ -36,9 +18,6 @@ internal readonly record struct FileOwner(uint User, uint Group)
     public override string ToString() => $"{User}:{Group}";
 
     private static byte[] Native(string path) => Encoding.UTF8.GetBytes(path + '\0');
-
-    [DllImport("libc", EntryPoint = "statx")]
-    private static extern int Stat(int directory, byte[] path, int flags, uint mask, [Out] uint[] result);
 
     [DllImport("libc", EntryPoint = "lchown")]
     private static extern int ChangeOwner(byte[] path, uint user, uint group);

@@ -75,6 +75,7 @@ public static class EventNames
     public const string ConfigRejected = "config_rejected";
     public const string TokenFileWarning = "token_file_warning";
     public const string RehearsalFailed = "rehearsal_failed";
+    public const string ManagedFallback = "managed_fallback";
     /// <summary>The background work for DynamoDB tables has failed, and will be retried.</summary>
     public const string SweepFailed = "sweep_failed";
     public const string SweepRecovered = "sweep_recovered";

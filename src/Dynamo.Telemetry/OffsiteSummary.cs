@@ -27,10 +27,10 @@ internal sealed record OffsiteSummary(string Location, DateTimeOffset Now)
     public DateTimeOffset? Verified { get; init; }
 
     /// <summary>The tables that the newest restore point lacks.</summary>
-    public string[] Unprotected { get; init; } = [];
+    public string[] Unprotected { get; set; } = [];
 
     /// <summary>The bases that are partly uploaded.</summary>
-    public BaseUpload[] Uploads { get; init; } = [];
+    public BaseUpload[] Uploads { get; set; } = [];
 
     /// <summary>Whether there are buckets, although the timeline has had time for an image and has none.</summary>
     public bool LacksImage { get; init; }

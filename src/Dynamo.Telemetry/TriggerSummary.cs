@@ -19,7 +19,7 @@ internal sealed record TriggerSummary(string Table, string Name, TriggerOptions 
     public string? Error { get; init; }
 
     /// <summary>The sequence number of the next record of each shard that is failing.</summary>
-    public IReadOnlyList<string> BlockedAt { get; init; } = [];
+    public IReadOnlyList<string> BlockedAt { get; set; } = [];
 
     public long DeadLetters { get; init; }
 
@@ -33,15 +33,15 @@ internal sealed record TriggerOptions(string Url)
 {
     public const string AllEvents = "INSERT,MODIFY,REMOVE";
 
-    public int BatchSize { get; init; } = 100;
+    public int BatchSize { get; set; } = 100;
 
-    public int TimeoutSeconds { get; init; } = 30;
+    public int TimeoutSeconds { get; set; } = 30;
 
     /// <summary>The most calls at once, or null for one per shard.</summary>
     public int? Concurrency { get; init; }
 
     /// <summary>The names of the delivered events, sorted and separated by commas.</summary>
-    public string Events { get; init; } = AllEvents;
+    public string Events { get; set; } = AllEvents;
 
     /// <summary>The number of attempts after which a record becomes a dead letter, or 0 for never.</summary>
     public int MaxAttempts { get; init; }

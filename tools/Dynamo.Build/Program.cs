@@ -2,11 +2,12 @@ using Dynamo.Build;
 
 const string Usage = """
     Usage:
-      ./build.sh test [--quick | --long | --all] [--filter EXPRESSION]
+      ./build.sh test [--quick | --long | --all | --native] [--filter EXPRESSION]
           Builds everything and runs the tests of every feature, except for those in tests/long-tests.txt.
           --all adds the analyzers and the long tests: packaging, upgrades, planted bugs and large batches of seeds.
           --long runs only what --all adds, without the nightly search for planted bugs.
           --quick leaves out slow tests too, such as those that start node processes or a browser.
+          --native compiles the native node and runs the tests of node processes on it. It needs Linux and gcc.
           EXPRESSION is dotnet test's own, such as FullyQualifiedName~Ring. By default it also selects long tests.
           The console's tests are skipped if Chromium is not found (set CHROMIUM if it is not on the PATH).
           The last line is "N passed, N failed, N skipped"; the exit code is 0 when nothing failed.
@@ -31,9 +32,11 @@ const string Usage = """
           Builds, and writes dynamo-VERSION.tar.gz there: node, command, configuration files, systemd unit and docs. A machine that
           runs it needs the ASP.NET Core runtime 10 and no SDK. See INSTALL.md in the archive.
           With --runtime, it writes dynamo-VERSION-RUNTIME.tar.gz, which is precompiled and needs no .NET.
+          On Linux with gcc or clang, the archive for this machine's runtime has the native node.
       ./build.sh release [linux-x64 ...]
           Writes the packages, the archives for the given runtimes (by default four), the Helm chart, a bill of
           materials and SHA256SUMS to artifacts/release, and tries each file that can run here. It needs Helm and curl.
+          On Linux, the native node must pass test --native.
       ./build.sh docs
           Builds the manual and the API reference as a site with search, in artifacts/docs/site. Broken links fail it.
 

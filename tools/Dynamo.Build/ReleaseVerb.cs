@@ -1,5 +1,4 @@
 using System.IO.Compression;
-using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 
@@ -33,8 +32,11 @@ internal static class ReleaseVerb
 
             var smokeTest = Repository.At(".ci/smoke-test");
             Steps.Program(smokeTest, "tool", to, Tarball.Version);
-            foreach (var (_, path) in archives.Where(static archive => CanRun(archive.runtime)))
+            foreach (var (runtime, path) in archives.Where(static archive => CanRun(archive.runtime)))
+            {
                 Steps.Program(smokeTest, "archive", path, Tarball.Version);
+                if (runtime is not null && OperatingSystem.IsLinux()) TestNativeNode(path);
+            }
 
             // The checksums come last, so that only a release that works has them.
             var sums = Directory.GetFiles(to).Order(StringComparer.Ordinal).Select(static file =>
@@ -44,10 +46,16 @@ internal static class ReleaseVerb
         });
     }
 
-    // Distributions that build .NET themselves have their own runtime identifiers, such as ubuntu.24.04-x64.
-    private static bool CanRun(string? runtime) => runtime is null || runtime.Equals(
-        $"{(OperatingSystem.IsMacOS() ? "osx" : "linux")}-{RuntimeInformation.OSArchitecture}",
-        StringComparison.OrdinalIgnoreCase);
+    private static bool CanRun(string? runtime) => runtime is null || runtime == NativeNode.HostRuntime;
+
+    private static void TestNativeNode(string archive)
+    {
+        Directory.Delete(Repository.Artifacts("native"), recursive: true);
+        var unpacked = Repository.Artifacts("native");
+        Steps.Program("tar", "-xzf", archive, "-C", unpacked, "--strip-components=2", $"{Tarball.Name}/lib");
+        NativeNode.SelectForTests(unpacked);
+        if (TestVerb.Run(["--native"]) != 0) throw new IOException($"The native node of {archive} failed its tests.");
+    }
 
     private static void PackageChart(string to)
     {

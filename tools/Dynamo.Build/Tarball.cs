@@ -15,6 +15,7 @@ namespace Dynamo.Build;
 ///     LICENSE, THIRD-PARTY-NOTICES.txt
 ///     bin/            dynamo and dynamo-node, the scripts that start the programs
 ///     lib/            both programs, and the runtime if they are self-contained
+///     lib/native/     the native node, if there is one; lib/Dynamo.Node is then the launcher
 ///     config/         examples, the systemd unit, rules for alerts, and reference.conf with every setting
 ///     docs/
 /// </code>
@@ -75,7 +76,7 @@ internal static partial class Tarball
             foreach (var file in Directory.EnumerateFiles(folder, "*", SearchOption.AllDirectories))
             {
                 var inside = $"{name}/{Path.GetRelativePath(folder, file).Replace('\\', '/')}";
-                var mode = inside is "lib/dynamo" or "lib/Dynamo.Node" or "lib/createdump" ? Executable : Readable;
+                var mode = Programs().IsMatch(inside) ? Executable : Readable;
                 if (!Excluded().IsMatch(inside)) files.Add(inside, (File.ReadAllBytes(file), mode));
             }
         }
@@ -118,6 +119,9 @@ internal static partial class Tarball
 
     [GeneratedRegex(@"\[(?<text>[^\[\]]+)\]\((?<path>(\.\./|docs/)[^)#]+)[^)]*\)")]
     private static partial Regex FileLink();
+
+    [GeneratedRegex(@"^lib/(native/)?(dynamo|Dynamo\.Node(\.Managed)?|createdump)$")]
+    private static partial Regex Programs();
 
     // Files that need a checkout, and native libraries for other operating systems.
     [GeneratedRegex(

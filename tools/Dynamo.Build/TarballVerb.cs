@@ -45,6 +45,7 @@ internal static class TarballVerb
         {
             foreach (var project in (string[])["src/Dynamo.Node/Dynamo.Node.csproj", "src/Dynamo.Cli/Dynamo.Cli.csproj"])
                 Steps.Sdk(["publish", project, "-c", Repository.Configuration, "-o", programs, .. kind]);
+            if (runtime?.StartsWith("linux-", StringComparison.Ordinal) == true) NativeNode.AddTo(programs, runtime);
             return Tarball.Write(programs, Directory.CreateDirectory(to).FullName, runtime);
         }
         finally

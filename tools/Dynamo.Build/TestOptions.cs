@@ -13,6 +13,9 @@ internal enum TestScope
     Long,
 
     All,
+
+    /// <summary>The tests of node processes, on the native build.</summary>
+    Native,
 }
 
 /// <summary>The arguments of <c>build.sh test</c>.</summary>
@@ -25,6 +28,7 @@ internal sealed record TestOptions(string? Filter, TestScope Scope)
         ["--quick"] = TestScope.Quick,
         ["--long"] = TestScope.Long,
         ["--all"] = TestScope.All,
+        ["--native"] = TestScope.Native,
     };
 
     /// <summary>Whether the build runs the analyzers, which doubles its duration.</summary>
@@ -51,6 +55,7 @@ internal sealed record TestOptions(string? Filter, TestScope Scope)
     public bool Includes(string project, LongTests longTests) => Scope switch
     {
         TestScope.All => true,
+        TestScope.Native => Filter is not null || project == "Dynamo.Node.Tests",
         TestScope.Long => longTests.HasAllOf(project) || longTests.NamesIn(project).Any(),
 
         // Every test of the node program starts processes.

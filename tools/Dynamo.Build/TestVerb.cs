@@ -31,13 +31,14 @@ internal static class TestVerb
     {
         if (TestOptions.Parse(args) is not { } options)
         {
-            Console.Error.WriteLine("test accepts --filter EXPRESSION and one of --quick, --long and --all.");
+            Console.Error.WriteLine("test accepts --filter EXPRESSION and one of --quick, --long, --all and --native.");
             return 2;
         }
 
         var (total, longTests, clock) = (new Tally(), LongTests.Load(), Stopwatch.StartNew());
         var analyzers = options.RunsAnalyzers || Environment.GetEnvironmentVariable("RunAnalyzers") == "true";
         var tests = Build(total, project => options.Includes(project.Name, longTests), analyzers);
+        if (options.Scope == TestScope.Native && tests.Count > 0 && Steps.Run(NativeNode.BuildForTests) != 0) return 1;
         var built = clock.Elapsed;
         RunProjects(tests, options, longTests, total);
         if (options.Filter is { } filter && total is { Passed: 0, Failed: 0 }) total.Fail($"No test matches {filter}.");

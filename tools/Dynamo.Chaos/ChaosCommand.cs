@@ -112,7 +112,13 @@ internal sealed class ChaosCommand : RootCommand
         HelpName = "FOLDER",
     };
 
-    private readonly Option<string?> _node = new("--node-program") { Hidden = true }, _client = new("--client-program") { Hidden = true };
+    private readonly Option<string?> _node = new("--node-program")
+    {
+        Description = "The lib/Dynamo.Node of a Linux archive, to mix native and managed nodes. Default: this build.",
+        HelpName = "FILE",
+    };
+
+    private readonly Option<string?> _client = new("--client-program") { Hidden = true };
 
     public ChaosCommand()
         : base("Inject faults into node processes under load and check that no data is lost.")

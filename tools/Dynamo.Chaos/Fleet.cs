@@ -35,7 +35,7 @@ internal sealed class Fleet : IDisposable
     /// <summary>Creates the nodes' disks without starting any node.</summary>
     /// <param name="bed">The network environment.</param>
     /// <param name="nodes">The total number of nodes.</param>
-    /// <param name="program">The path of the node's DLL.</param>
+    /// <param name="program">The path of the node's DLL or launcher.</param>
     /// <param name="root">The parent of the data directories.</param>
     /// <param name="logs">The directory for node logs.</param>
     /// <param name="diskMegabytes">The size of each node's disk.</param>
@@ -101,7 +101,7 @@ internal sealed class Fleet : IDisposable
     public void Start(int node)
     {
         _processes[node]?.Dispose();
-        var command = _bed.Command(node, [.. ClockSkewFault.Prefix(ClockOffsets[node]), "dotnet", .. Arguments(node)]);
+        var command = _bed.Command(node, [.. ClockSkewFault.Prefix(ClockOffsets[node]), .. Arguments(node)]);
         _processes[node] = new LaunchedProcess(command, line => AppendLog(node, line));
     }
 
@@ -332,6 +332,11 @@ internal sealed class Fleet : IDisposable
             .. HasRegions ? Clusters.Select(PeerSetting).Append($"dynamo.dynamodb.region={RegionOf(node)}") : [],
             .. Settings,
         ];
-        return [_program, .. LaunchedProcess.NodeArguments(settings)];
+
+        // The launcher of a native node also starts the managed one, so every other node runs that.
+        string[] program = _program.EndsWith(".dll", StringComparison.Ordinal)
+            ? ["dotnet", _program]
+            : ["env", $"DYNAMO_NODE_BUILD={(node % 2 == 0 ? "auto" : "managed")}", _program];
+        return [.. program, .. LaunchedProcess.NodeArguments(settings)];
     }
 }

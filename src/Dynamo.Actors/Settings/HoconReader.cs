@@ -26,6 +26,18 @@ internal sealed partial class HoconReader(List<string> errors)
     /// <summary>Whether one of the files was a pipe, which cannot be read again.</summary>
     public bool HasReadPipe { get; private set; }
 
+    /// <summary>Whether a file is left unopened and taken to be empty.</summary>
+    public Func<string, bool> SkipsFile { get; init; } = static _ => false;
+
+    /// <summary>Merges a node's defaults, file and command-line settings; null if there were errors.</summary>
+    public Config? ReadAll(string? file, IEnumerable<string> assignments)
+    {
+        Add(new HoconSource("reference.conf", NodeConfig.Reference));
+        if (file is not null) AddFile(file);
+        foreach (var assignment in assignments) AddAssignment(assignment);
+        return ToConfig();
+    }
+
     /// <summary>Parses HOCON text and merges it into the configuration.</summary>
     public void Add(HoconSource source) => CollectErrors(() => Add(source, _root, 0));
 
@@ -101,6 +113,7 @@ internal sealed partial class HoconReader(List<string> errors)
 
     private HoconSource Read(string path, Func<string, string> formatError)
     {
+        if (SkipsFile(path)) return new HoconSource(path, "");
         try
         {
             using var file = File.OpenRead(path);

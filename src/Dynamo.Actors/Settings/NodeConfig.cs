@@ -138,10 +138,7 @@ public sealed record NodeConfig
     {
         var errors = new List<string>();
         var hocon = new HoconReader(errors);
-        hocon.Add(new HoconSource("reference.conf", Reference));
-        if (file is not null) hocon.AddFile(file);
-        foreach (var assignment in assignments) hocon.AddAssignment(assignment);
-        var config = hocon.ToConfig() ?? throw new ConfigException(errors);
+        var config = hocon.ReadAll(file, assignments) ?? throw new ConfigException(errors);
         var reader = new SettingsReader(config, errors) { UnsetFields = hocon.UnsetFields, PipedTokens = pipedTokens };
         reader.CheckKeys("dynamo", ConfigurationFactory.ParseString(Reference));
         var read = Read(reader, config, errors);

@@ -88,7 +88,7 @@ internal static class StatusCommand
                 row.Member.Reachable ? "[green]yes[/]" : "[red]no[/]",
                 .. topology.Cells(row.Member.Zone, row.Member.RoundTripMs),
                 Markup.Escape(row.Member.Url),
-                Cell(row.Report?["runtime"]),
+                Runtime(row.Report),
                 $"{row.Member.Share}",
                 Cell(row.Report?["keys"]),
                 Cell(row.Report?["tombstones"]),
@@ -117,6 +117,12 @@ internal static class StatusCommand
             terminal.Text.WriteLine(health.IsRingChanging ? "Wait for the membership change." : "Nothing to do.");
         for (var i = 0; i < actions.Count; i++) terminal.Text.WriteLine($"{i + 1}. {actions[i]}");
     }
+
+    private static string Runtime(JsonNode? report) => Cell(report?["runtime"]) switch
+    {
+        "akka" when report?["build"] is { } build => $"akka, {Cell(build)}",
+        var runtime => runtime,
+    };
 
     private static string Cell(JsonNode? value) => Markup.Escape(value?.ToString() ?? "-");
 

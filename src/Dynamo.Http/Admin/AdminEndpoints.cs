@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
 using Dynamo.Platform;
 
@@ -98,6 +99,7 @@ internal static class AdminEndpoints
             json.WriteString("store_id", status.Store.Id);
             json.WriteBoolean("refilling", status.Store.IsRefilling);
             if (OpenFiles.Limit is { } files) json.WriteNumber("max_open_files", files);
+            json.WriteString("build", RuntimeFeature.IsDynamicCodeCompiled ? "managed" : "native");
             json.WriteNumber("protocol_level", FormatLevel.Newest);
             json.WriteNumber("protocol_level_in_use", reading.ProtocolLevelInUse);
             if (reading.InvariantViolations > 0) json.WriteNumber("invariant_violations", reading.InvariantViolations);

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
 using Dynamo.Chaos.Beds;
+using Dynamo.Cli;
 using Dynamo.Testing;
 
 namespace Dynamo.Bench.Processes;
@@ -104,10 +105,10 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
         ];
         if (_place.ServesDynamoDb) settings.AddRange(_bed.DynamoDbSettings(node));
         if (node >= _initialMembers) settings.Add($"dynamo.node.address=\"{RemoteOf(node)}\"");
+        var (program, arguments) = ProgramCommand.Of(_place.Programs.Node);
         _processes[node] = ChildProcess.Start(
             Testbed.NameOf(node), _place,
-            _bed.Command(
-                node, [.. Launcher, _place.Host, _place.Programs.Node, .. LaunchedProcess.NodeArguments(settings)]),
+            _bed.Command(node, [.. Launcher, program, .. arguments, .. LaunchedProcess.NodeArguments(settings)]),
             isQuiet: true);
     }
 

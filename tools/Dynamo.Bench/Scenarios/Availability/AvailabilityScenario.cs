@@ -24,12 +24,12 @@ internal static class AvailabilityScenario
     /// <summary>The seconds are those without an event. A freeze lasts half as long, and a recovery a third.</summary>
     public static readonly Schedule Schedule = new(Rounds: 1, Turns: 1, Seconds: 30, WarmUp: 60);
 
-    /// <summary>The paper's 300 ms, or 1 s where a starting node takes CPU time from the others.</summary>
+    /// <summary>The paper's 300 ms.</summary>
     public static IEnumerable<Limit> Limits =>
         from target in (string[])[Table, FullTable, Bucket]
         from name in Events
         where (target, name) is not (Bucket, Heal)
-        select new Limit($"{target} {name}", EventRecord.P999, name is Restart or Kill ? 1000 : 300);
+        select new Limit($"{target} {name}", EventRecord.P999, 300);
 
     public static IEnumerable<string> SkippedParts(BenchEnvironment env) =>
         env.Targets.Contains(Etcd) && !EtcdCluster.IsInstalled ? ["etcd is not on the PATH."] : [];
