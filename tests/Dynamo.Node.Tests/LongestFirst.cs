@@ -10,7 +10,7 @@ public sealed class LongestFirst : ITestCollectionOrderer
     private static readonly string[] Slowest =
     [
         nameof(KillTests), nameof(Hosts.Tests.Network), nameof(GrowAndShrinkTests), nameof(TransferKillTests),
-        nameof(TlsTests), nameof(StrangerTests),
+        nameof(EveryOperationTests), nameof(TlsTests), nameof(StrangerTests),
     ];
 
     public IEnumerable<ITestCollection> OrderTestCollections(IEnumerable<ITestCollection> testCollections) =>
