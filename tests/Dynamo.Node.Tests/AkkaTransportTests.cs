@@ -25,14 +25,15 @@ public sealed class AkkaTransportTests(ITestOutputHelper output)
         nodes.Start(0, [.. settings, $"akka.remote.dot-netty.tcp.transport-class=\"{ClientProtocol.AkkaTransport}\""]);
         nodes.Start(1, settings);
         await nodes.WhenSettled();
+        nodes.AssertNoFallback();
 
-        // The launcher must not hand over to the managed program because of the type name in the setting.
-        if (OperatingSystem.IsLinux()) Assert.Equal(ProgramOf(1), ProgramOf(0));
         using var system = ActorSystem.Create("shop", ConfigurationFactory.ParseString($$"""
             akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = remote }
             akka.remote.dot-netty.tcp {
               hostname = 127.0.0.1, port = 0, enable-ssl = {{tls}}
               ssl { suppress-validation = on, certificate { path = "{{file}}", password = "" } }
+              # With the stock transport, a node presents its certificate only if it verifies callers itself.
+              ssl.require-mutual-authentication = off
             }
             """).WithFallback(DynamoRemote.DefaultConfig()));
         foreach (var node in nodes.Alive)
@@ -53,8 +54,6 @@ public sealed class AkkaTransportTests(ITestOutputHelper output)
         if (!OperatingSystem.IsWindows()) Assert.Equal(0, await nodes.Terminate(0));
 
         string AddressOf(int node) => $"{scheme}://dynamo@127.0.0.1:{nodes.RemotePort(node)}";
-
-        string? ProgramOf(int node) => new FileInfo($"/proc/{nodes.ProcessId(node)}/exe").LinkTarget;
     }
 
     // Akka drops messages if a handshake times out, which happens on a busy machine.

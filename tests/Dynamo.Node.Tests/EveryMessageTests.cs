@@ -66,10 +66,11 @@ public sealed class EveryMessageTests(ITestOutputHelper output)
         var (folder, port) = ($"{node.Nodes.Folder(0)}-tls", FreePorts.Next(1)[0]);
         DevelopmentCertificates.Create(new() { Folder = folder, Hosts = ["localhost"] }, DateTimeOffset.UtcNow);
         var file = DevelopmentCertificates.NodeFile(folder, "node");
-        await node.Start(
+        node.Nodes.Start(0, [
             $"dynamo.riak.port={port}", "dynamo.http.tls.enabled=on", $"dynamo.http.tls.certificate={file}",
-            "dynamo.log.format=json");
+            "dynamo.log.format=json", .. NodeApi.QuickStart]);
         await node.Nodes.WhenLogged(0, "listening on https");
+        node.Nodes.AssertNoFallback();
 
         using var certificate = X509CertificateLoader.LoadPkcs12FromFile(file, null);
         using var wire = new Wire(port);

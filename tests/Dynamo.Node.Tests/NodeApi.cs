@@ -38,6 +38,7 @@ internal sealed class NodeApi(NodeProcesses nodes, ITestOutputHelper output) : I
     {
         nodes.Start(0, [.. QuickStart, $"dynamo.dynamodb.port={DynamoDbUrl.Port}", .. settings]);
         await nodes.WhenLogged(0, "serves the DynamoDB API");
+        nodes.AssertNoFallback();
     }
 
     public Task<string> Get(string path, string until = "") => Send("GET", path, until: until);

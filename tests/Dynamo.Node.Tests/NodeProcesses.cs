@@ -184,6 +184,14 @@ public sealed class NodeProcesses : IAsyncDisposable
         AssertNoMissingCode(Log);
     }
 
+    /// <summary>Fails if the native build is under test, but its launcher has started the managed one.</summary>
+    public void AssertNoFallback()
+    {
+        if (TestedNode.Launcher is null) return;
+        foreach (var node in Alive)
+            Assert.EndsWith("/native/Dynamo.Node", new FileInfo($"/proc/{ProcessId(node)}/exe").LinkTarget);
+    }
+
     /// <summary>Fails if a node's output shows that trimming or Native AOT has removed something it needs.</summary>
     public static void AssertNoMissingCode(string output)
     {
