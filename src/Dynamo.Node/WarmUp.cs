@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Dynamo.Actors;
 using Dynamo.Core;
@@ -22,6 +23,9 @@ internal sealed class WarmUp(DynamoSystem node, BackupJob backups, NodeConfig co
     // A busy node needs the whole timeout, but one whose peers are down would gain nothing from it.
     private const int StallDivisor = 6;
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+
+    private const int CatchUpDivisor = 12;
+    private static readonly TimeSpan CatchUpPollInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly DryRunPort _port = new(node, backups);
     private volatile bool _hasEnded = config.WarmUpTimeout == TimeSpan.Zero;
@@ -67,6 +71,7 @@ internal sealed class WarmUp(DynamoSystem node, BackupJob backups, NodeConfig co
         if (calls is not null) _port.Remember(WarmUpCalls.CatalogKey, WarmUpCalls.Definition);
 
         await Complete(AreGroupsLoaded, limit).ConfigureAwait(false);
+        await AwaitCatchUp(limit).ConfigureAwait(false);
         for (var round = 0; round < Rounds; round++)
             await Complete(() => TryRound(Guid.NewGuid().ToString()), limit).ConfigureAwait(false);
 
@@ -106,6 +111,19 @@ internal sealed class WarmUp(DynamoSystem node, BackupJob backups, NodeConfig co
     private async Task<bool> AreGroupsLoaded() =>
         await node.Execute(GroupsOnly).ConfigureAwait(false) is SafetyReport report
         && !report.Problems.Any(problem => problem.Kind == SafetyProblemKind.Unresponsive && problem.Node == node.Self);
+
+    // The writes that a restart has missed arrive in one burst, behind which the node's own clients would wait.
+    // A longer catch-up soon yields to clients, and must not keep the node out of service.
+    private async Task AwaitCatchUp(CancellationToken limit)
+    {
+        var began = Stopwatch.GetTimestamp();
+        while (Stopwatch.GetElapsedTime(began) < config.WarmUpTimeout / CatchUpDivisor
+            && await node.Execute(GroupsOnly).ConfigureAwait(false) is SafetyReport report
+            && report.Problems.Any(found => found.Kind == SafetyProblemKind.CatchingUp && found.Node == node.Self))
+        {
+            await Task.Delay(CatchUpPollInterval, limit).ConfigureAwait(false);
+        }
+    }
 
     private async Task<bool> PutAndGet(Key key)
     {

@@ -28,6 +28,10 @@ internal sealed class MembershipChangeMonitor(NodeClient committer, NodeAccess? 
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
+    // Each poll connects to every node, while the change needs their CPU time.
+    private static readonly TimeSpan LongPollInterval = TimeSpan.FromSeconds(1);
+    private const int QuickPolls = 5;
+
     // An unresponsive node must not hold up the other results.
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
@@ -36,7 +40,7 @@ internal sealed class MembershipChangeMonitor(NodeClient committer, NodeAccess? 
     /// <param name="cancel">Stops waiting; the change continues.</param>
     public async Task Run(Action<IReadOnlyList<NodeChangeProgress>> onProgress, CancellationToken cancel)
     {
-        while (true)
+        for (var polls = 0; ; polls++)
         {
             var cluster = await QueryCommitter<ClusterMembershipResponse>(cancel);
             var membership = ClusterStatusCommand.Membership(cluster);
@@ -44,7 +48,7 @@ internal sealed class MembershipChangeMonitor(NodeClient committer, NodeAccess? 
             onProgress(statuses);
             if (membership.Next is null && statuses.All(static status => status.Step != "leaving" && (status.IsSettled || status.Step == "silent"))
                 && membership.Nodes.All(static row => row.Step != "leaving")) return;
-            await Task.Delay(PollInterval, cancel);
+            await Task.Delay(polls < QuickPolls ? PollInterval : LongPollInterval, cancel);
         }
     }
 

@@ -88,6 +88,27 @@ public sealed class GroupTransferTests
     }
 
     [Theory]
+    [InlineData(BackgroundPace.WhileAsked, 0, 10)]
+    [InlineData(BackgroundPace.Floor, 20, 40)]
+    public void Moves_of_small_groups_slow_down_only_on_congested_nodes(double share, int minSeconds, int maxSeconds)
+    {
+        const int partitions = 64;
+        var c = new ConsistentCluster(partitions: partitions);
+        var (added, began) = (LargeGroup.Join(c, 1)[0], c.Cluster.Now);
+
+        while (Moved() < partitions * 3 / 4 && (c.Cluster.Now - began).TotalSeconds <= maxSeconds)
+        {
+            foreach (var node in c.Cluster.Nodes) c.Cluster.SendInstead(node, node, new VoterLoad(share));
+            c.Run(0.05);
+        }
+
+        Assert.InRange((c.Cluster.Now - began).TotalSeconds, minSeconds, maxSeconds);
+
+        int Moved() => Enumerable.Range(0, partitions)
+            .Count(partition => c.ReportAt(added, new PartitionId(partition))?.Role == GroupRole.Active);
+    }
+
+    [Theory]
     [InlineData(0)]
     [InlineData(Pages - 1)]
     [InlineData(Pages)]

@@ -9,6 +9,7 @@ namespace Dynamo.Core;
 internal sealed class GroupMove(ConsensusNode node, ConsensusGroup group) : ConsensusTask(node)
 {
     private const int ReplicaTimeoutsToHold = 10, ReplicaTimeoutsPerPage = 4, MaxExtensions = 120;
+    private const int MaxTimeoutsToYield = 3;
 
     private Phase _phase;
     private int _fromEpoch, _extensions;
@@ -17,10 +18,13 @@ internal sealed class GroupMove(ConsensusNode node, ConsensusGroup group) : Cons
     {
         Idle,
         Queued,
+
+        /// <summary>The group has the turn, but first lets the queues of a congested node drain.</summary>
+        Yielding,
         Moving,
     }
 
-    public bool IsQueued => _phase == Phase.Queued;
+    public bool IsQueued => _phase is Phase.Queued or Phase.Yielding;
 
     public bool IsMoving => _phase == Phase.Moving;
 
@@ -49,6 +53,14 @@ internal sealed class GroupMove(ConsensusNode node, ConsensusGroup group) : Cons
 
     public override void OnTimer()
     {
+        // The transfer rate counts only rows, but a small group's move consists mostly of syncs on each of its voters.
+        if (_phase == Phase.Queued && Node.BackgroundShare() is < BackgroundPace.WhileAsked and var share)
+        {
+            _phase = Phase.Yielding;
+            WakeAfter(Node.Settings.ReplicaTimeout * (MaxTimeoutsToYield * BackgroundPace.Floor / share));
+            return;
+        }
+
         // Under load a copy is more likely slow than stalled, and each further move would slow down all of them.
         if (IsQueued || (Node.Budget.IsPacing && _extensions++ < MaxExtensions)) Hold();
         else Stop();
