@@ -52,6 +52,7 @@ public sealed class NativeNodeTests(ITestOutputHelper output) : IDisposable
             await Launch("echo No AVX2. >&2; kill -ABRT $$"));
         Assert.StartsWith("managed [a b] DYNAMO_NODE_BUILD", await Launch("true", "DYNAMO_NODE_BUILD=Managed"));
         Assert.StartsWith("managed [a b] the environment", await Launch("true", "CORECLR_ENABLE_PROFILING=1"));
+        Assert.StartsWith("managed [a b] DbgMiniDumpType", await Launch("true", "DOTNET_DbgMiniDumpType=2"));
         Assert.Contains("must be auto or managed", await Launch("true", "DYNAMO_NODE_BUILD=jit"));
     }
 
@@ -74,6 +75,23 @@ public sealed class NativeNodeTests(ITestOutputHelper output) : IDisposable
             return rows.Any(row => row.Contains("node1") && row.Contains($"akka, {first}"))
                 && rows.Any(static row => row.Contains("node2") && row.Contains("akka, managed"));
         });
+    }
+
+    [Theory]
+    [InlineData("DOTNET_GCHeapHardLimit", "0x1A000000")]
+    [InlineData("COMPlus_GCHeapHardLimit", "1a000000")]
+    public async Task A_heap_limit_applies_in_each_spelling(string variable, string value)
+    {
+        await using var nodes = new NodeProcesses(output, nodes: 1)
+        {
+            Environment = new Dictionary<string, string> { [variable] = value },
+        };
+        nodes.Start(0);
+        await nodes.WhenSettled();
+
+        nodes.AssertNoFallback();
+        await Eventually(async () =>
+            (await nodes.Admin(0, "/stats"))?.GetProperty("mem_total").GetInt64() == 0x1A000000);
     }
 
     // Runs the real launcher beside two scripts that stand in for the builds.

@@ -20,6 +20,8 @@ public sealed class StrangerTests(ITestOutputHelper output) : MembershipChangeTe
         await Nodes.WhenUp(3);
         var join = await Nodes.Membership.Change(Nodes.Url(0), ("join", Node(3)));
 
+        // A name belongs to the first process that connects after the commit.
+        foreach (var member in (int[])[0, 1, 2]) await Nodes.WhenLogged(member, "node4 is reachable");
         Nodes.Start(4, "dynamo.cluster.name=another");
         Nodes.Start(5, "dynamo.cluster.partitions=128");
         // This process has its own directory and address, but the name of a running member.
