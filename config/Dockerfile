@@ -45,5 +45,6 @@ EXPOSE 8098 9001 8000
 # dynamo.http.shutdown-delay and drain-timeout: 45 s by default. Without --stop-timeout, Docker kills it after 10 s.
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=10s --timeout=3s --start-period=30s --retries=3 CMD ["bash", "/app/healthcheck.sh"]
-ENTRYPOINT ["/app/Dynamo.Node"]
+# Bash runs the launcher, because sh would drop environment variables with a dot or a hyphen in their names.
+ENTRYPOINT ["bash", "-c", "[ -d /app/native ] && exec bash \"$0\" \"$@\"; exec \"$0\" \"$@\"", "/app/Dynamo.Node"]
 CMD ["--config", "/etc/dynamo/node.conf"]

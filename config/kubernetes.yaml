@@ -165,7 +165,7 @@ spec:
                 now=$(state)
                 if [ "$now" != "$seen" ]; then seen=$now; kill -HUP $node; fi
               done &
-              if [ -d native ]; then program=./Dynamo.Node; else program='dotnet Dynamo.Node.dll'; fi
+              if [ -d native ]; then program='bash Dynamo.Node'; else program='dotnet Dynamo.Node.dll'; fi
               exec $program --config /etc/dynamo/reloadable.conf "$@" \
                 -D 'dynamo.remote.tls.ca-file=/etc/dynamo-tls/ca.crt' \
                 -D 'dynamo.http.shutdown-delay=10s' \
