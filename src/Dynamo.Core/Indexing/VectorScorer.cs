@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics;
+using System.Runtime.Intrinsics.X86;
 using static Dynamo.Core.VectorQuantizer;
 
 namespace Dynamo.Core;
@@ -78,14 +79,18 @@ internal sealed class VectorScorer
     /// <remarks>
     /// The error of a code is orthogonal to its vector, and the rotation gives it a random direction. Its product with
     /// the query is therefore nearly normal, and shrinks with the sine of their angle.
+    /// A range that lies wholly beyond the cutoff may be wider than necessary.
     /// Source: Gao and Long, RaBitQ (SIGMOD 2024), section 3.2.
     /// </remarks>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public (double Low, double High) Bounds(ReadOnlySpan<byte> term)
+    public (double Low, double High) Bounds(ReadOnlySpan<byte> term, double cutoff = double.PositiveInfinity)
     {
         var code = term[_layout.CodeOffset..];
         var (dot, squaredNorm) = (DotProductOf(code), SquaredNormOf(code));
-        var (norm, norms) = (Math.Sqrt(squaredNorm), Math.Sqrt(squaredNorm * _squaredNorm));
+        var norm = Math.Sqrt(squaredNorm);
+        var lowest = FromDotProduct(dot + (MaxErrorPerNorm * norm), squaredNorm);
+        if (lowest > cutoff) return (lowest, double.PositiveInfinity);
+        var norms = Math.Sqrt(squaredNorm * _squaredNorm);
 
         // The angle is itself an estimate. This is the largest sine that can explain it, times both lengths.
         var slack = _angleError * norms;
@@ -106,11 +111,12 @@ internal sealed class VectorScorer
     public double FromDotProduct(double dot, double squaredNorm) =>
         _layout.Metric == VectorMetric.Euclidean ? squaredNorm - (2 * dot) : -dot;
 
+    /// <summary>Returns the sum of a code's levels times their weights, on any CPU.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private double DotProductOf(ReadOnlySpan<byte> code)
+    internal static int Sum128(ReadOnlySpan<byte> levels, ReadOnlySpan<short> allWeights)
     {
-        var words = MemoryMarshal.Cast<byte, Vector128<short>>(code[HeaderBytes..]);
-        var weights = MemoryMarshal.Cast<short, Vector128<short>>(_weights.AsSpan());
+        var words = MemoryMarshal.Cast<byte, Vector128<short>>(levels);
+        var weights = MemoryMarshal.Cast<short, Vector128<short>>(allWeights);
         var (mask, sums) = (Vector128.Create((short)MaxLevel), Vector128<int>.Zero);
         for (var i = 0; i < words.Length; i++)
         {
@@ -121,6 +127,34 @@ internal sealed class VectorScorer
             sums += Vector128.WidenLower(products) + Vector128.WidenUpper(products);
         }
 
-        return (Vector128.Sum(sums) - _offset) * _unit * ScaleOf(code);
+        return Vector128.Sum(sums);
     }
+
+    /// <summary>Returns the same sum, with AVX2 if the CPU has it.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    internal static int Sum(ReadOnlySpan<byte> levels, ReadOnlySpan<short> allWeights)
+    {
+        if (!Avx2.IsSupported) return Sum128(levels, allWeights);
+        var words = MemoryMarshal.Cast<byte, Vector256<short>>(levels);
+        var weights = MemoryMarshal.Cast<short, Vector256<short>>(allWeights);
+        var (mask, sums, count) = (Vector256.Create((short)MaxLevel), Vector256<int>.Zero, words.Length);
+
+        // Slices of the same length need no bounds checks in the loop.
+        ReadOnlySpan<Vector256<short>> first = weights[..count], second = weights.Slice(count, count);
+        ReadOnlySpan<Vector256<short>> third = weights.Slice(2 * count, count), last = weights.Slice(3 * count, count);
+        for (var i = 0; i < count; i++)
+        {
+            var word = words[i];
+            sums += Avx2.MultiplyAddAdjacent(word & mask, first[i])
+                + Avx2.MultiplyAddAdjacent((word >>> LevelBits) & mask, second[i])
+                + Avx2.MultiplyAddAdjacent((word >>> (2 * LevelBits)) & mask, third[i])
+                + Avx2.MultiplyAddAdjacent(word >>> (3 * LevelBits), last[i]);
+        }
+
+        return Vector256.Sum(sums);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private double DotProductOf(ReadOnlySpan<byte> code) =>
+        (Sum(code[HeaderBytes..], _weights) - _offset) * _unit * ScaleOf(code);
 }

@@ -1,4 +1,6 @@
+using System.Buffers.Binary;
 using System.Globalization;
+using System.Runtime.CompilerServices;
 
 namespace Dynamo.DynamoDb;
 
@@ -46,6 +48,30 @@ internal readonly partial struct Number
         var digits = 0L;
         foreach (var pair in pairs) digits = (digits * 100) + (pair ^ mask) - 1;
         return (float)(digits * (1 - (mask & 2)) * PowersOfTen[exponent + 1 - (2 * pairs.Length) - MinPower]);
+    }
+
+    /// <summary>Converts the number at the start of a buffer, without a loop if it has up to 16 digits.</summary>
+    /// <remarks>The lengths of a vector's components vary, so the CPU would mispredict the end of each loop.</remarks>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static float ToSingle(ReadOnlySpan<byte> buffer, int length)
+    {
+        const ulong Ones = 0x0101_0101_0101_0101, EvenBytes = 0x00FF_00FF_00FF_00FF, EvenWords = 0x0000_FFFF_0000_FFFF;
+        if (buffer.Length < 2 + sizeof(ulong)) return ToSingle(buffer[..length]);
+        var sign = (buffer[0] - ZeroSign) >> 8;
+        var (count, mask) = (length - 2 + sign, sign & Inverted);
+        var unused = 8 * (sizeof(ulong) - count);
+        var pairs = ((BinaryPrimitives.ReadUInt64BigEndian(buffer[2..]) ^ (ulong)sign) >> unused) - (Ones >> unused);
+
+        // These are the checks of PairsOf. Adding 28 sets the high bit of a pair above 99.
+        if (count is < 1 or > sizeof(ulong) || (buffer[0] | ZeroSign) != PositiveSign
+            || (buffer[length - 1] & mask) != mask || (buffer[2] ^ mask) <= 10 || (byte)pairs == 0
+            || ((pairs | (pairs + (28 * Ones))) & (128 * Ones)) != 0) return ToSingle(buffer[..length]);
+
+        var fours = (((pairs >> 8) & EvenBytes) * 100) + (pairs & EvenBytes);
+        var eights = (((fours >> 16) & EvenWords) * 10_000) + (fours & EvenWords);
+        var digits = (long)(((eights >> 32) * 100_000_000) + (uint)eights);
+        var power = (buffer[1] ^ mask) + MinExponent + 1 - (2 * count);
+        return (float)(digits * (sign | 1) * PowersOfTen[power - MinPower]);
     }
 
     /// <summary>Works like <see cref="Format(Span{byte})"/> for a stored form.</summary>

@@ -37,8 +37,13 @@ internal static class NumberLists
         if (value.Type != AttributeType.L) return false;
         var list = value.Bytes.Span;
         foreach (ref var component in vector)
-            if (!TryTake(ref list, out var number) || !float.IsFinite(component = Number.ToSingle(number)))
-                return false;
+        {
+            var element = list;
+            if (!TryTake(ref list, out var number)) return false;
+            component = Number.ToSingle(element[HeaderBytes..], number.Length);
+            if (!float.IsFinite(component)) return false;
+        }
+
         return list.IsEmpty;
     }
 

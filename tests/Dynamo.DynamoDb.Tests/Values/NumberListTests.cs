@@ -7,6 +7,28 @@ namespace Dynamo.DynamoDb.Tests;
 public sealed class NumberListTests
 {
     [Fact]
+    public void A_number_in_a_list_converts_like_a_single_one_even_if_it_is_corrupt()
+    {
+        var (random, buffer, rejected) = (new Random(1), new byte[2 * Number.MaxStoredBytes], 0);
+        for (var i = 0; i < 20_000; i++)
+        {
+            var digits = random.NextInt64(long.MinValue, long.MaxValue) >> random.Next(64);
+            var stored = Number.Parse(FormattableString.Invariant($"{digits}e{random.Next(-60, 30)}")).Bytes.ToArray();
+            if (i % 2 == 0) stored[random.Next(stored.Length)] = (byte)random.Next(256);
+            random.NextBytes(buffer);
+            stored.CopyTo(buffer, 0);
+
+            float expected = 0, actual = 0;
+            var error = Record.Exception(() => expected = Number.ToSingle(stored));
+            var errorInList = Record.Exception(() => actual = Number.ToSingle(buffer, stored.Length));
+            Assert.Equal((expected, error?.Message), (actual, errorInList?.Message));
+            if (error is not null) rejected++;
+        }
+
+        Assert.InRange(rejected, 1_000, 10_000);
+    }
+
+    [Fact]
     public void Random_numbers_are_stored_sized_and_written_as_they_are_on_their_own()
     {
         var random = new Random(1);

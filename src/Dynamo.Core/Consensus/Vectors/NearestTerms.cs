@@ -36,7 +36,7 @@ internal sealed class NearestTerms(VectorQuery query, bool[] partitions)
         foreach (var (place, partition, _, _) in rows)
         {
             if (!Includes(partition.Index) || query.Accepts(place.Term.Span) == FilterResult.No) continue;
-            var bounds = BoundsOf(place.Term.Span);
+            var bounds = BoundsOf(place.Term.Span, Bound);
             if (bounds.Low <= Bound) Keep(place, partition.Index, bounds);
         }
     }
@@ -59,7 +59,7 @@ internal sealed class NearestTerms(VectorQuery query, bool[] partitions)
             for (var i = 0; i < slots.Length; i++)
             {
                 if (floors[i] > bound) continue;
-                var (slot, bounds) = (slots[i], BoundsOf(block.TermAt(slots[i])));
+                var (slot, bounds) = (slots[i], BoundsOf(block.TermAt(slots[i]), bound));
                 if (!(bounds.Low <= bound)) continue;
                 var place = new IndexPlace(block.TermMemoryAt(slot), block.EntryAt(slot).Name);
                 Keep(place, block.PartitionAt(slot), bounds);
@@ -84,9 +84,9 @@ internal sealed class NearestTerms(VectorQuery query, bool[] partitions)
 
     private bool Includes(int partition) => (uint)partition < (uint)partitions.Length && partitions[partition];
 
-    private (double Low, double High) BoundsOf(ReadOnlySpan<byte> term)
+    private (double Low, double High) BoundsOf(ReadOnlySpan<byte> term, double cutoff)
     {
-        if (_needsItems) return Scorer.Bounds(term);
+        if (_needsItems) return Scorer.Bounds(term, cutoff);
         var estimate = Scorer.Estimate(term);
         return (estimate, estimate);
     }

@@ -11,8 +11,8 @@ internal sealed class VectorShortlist(VectorQuery query, VectorScorer scorer, Ne
     private const int MaxCost = 12_000_000, StepCost = MaxCost / 100;
 
     private readonly int _maxItems = Math.Max(query.Limit, MaxCost / (RowCost + query.Vector.Length));
-    private readonly List<Entry> _entries = [];
     private readonly float[] _vector = new float[query.Vector.Length];
+    private List<Entry> _entries = [];
     private int _read;
     private long _cost;
     private bool _hasHashedRange;
@@ -57,8 +57,10 @@ internal sealed class VectorShortlist(VectorQuery query, VectorScorer scorer, Ne
     // One entry beyond the limit shows whether the limit has mattered.
     private void SortAndTrim()
     {
-        _entries.Sort(static (x, y) => x.Low.CompareTo(y.Low));
-        if (_entries.Count > _maxItems) _entries.RemoveRange(_maxItems + 1, _entries.Count - _maxItems - 1);
+        // Entries are costly to swap, so their positions are sorted instead.
+        int[] order = [.. Enumerable.Range(0, _entries.Count)];
+        Array.Sort([.. _entries.ConvertAll(static entry => entry.Low)], order);
+        _entries = [.. Array.ConvertAll(order[..Math.Min(order.Length, _maxItems + 1)], i => _entries[i])];
     }
 
     private bool Rank(Entry entry, Value? item, VectorReader? readVector)
