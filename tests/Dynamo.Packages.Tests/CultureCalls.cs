@@ -1,4 +1,5 @@
 using System.Reflection.Metadata;
+using System.Reflection.Metadata.Ecma335;
 using System.Reflection.PortableExecutable;
 
 namespace Dynamo.Packages.Tests;
@@ -37,7 +38,7 @@ internal static class CultureCalls
             {
                 ("DefaultInterpolatedStringHandler", ".ctor") => signature[1] == 2,
                 ("AppendInterpolatedStringHandler", ".ctor") => signature[1] == 3,
-                ("String", "Format") => signature[3] == String,
+                ("String", "Format") => signature[3] == String && !IsOnlyInGeneratedJson(file, handle),
                 ("StringBuilder", "Append") => signature[1] == 1 && signature[^1] is >= FirstNumber and <= LastNumber,
                 (_, "ToString") => signature[1] == 0 && CultureSensitiveTypes.Contains(type),
                 _ => false,
@@ -46,5 +47,17 @@ internal static class CultureCalls
         }
 
         return [.. found];
+    }
+
+    // Every JsonSerializerContext has this generated method, which formats the names of two types for an error.
+    private static bool IsOnlyInGeneratedJson(PEReader file, MemberReferenceHandle member)
+    {
+        var (metadata, token) = (file.GetMetadataReader(), BitConverter.GetBytes(MetadataTokens.GetToken(member)));
+        return metadata.MethodDefinitions.Select(metadata.GetMethodDefinition)
+            .Where(method => method.RelativeVirtualAddress != 0 && Uses(method))
+            .All(method => metadata.GetString(method.Name) == "ExpandConverter");
+
+        bool Uses(MethodDefinition method) =>
+            file.GetMethodBody(method.RelativeVirtualAddress).GetILBytes().AsSpan().IndexOf(token) >= 0;
     }
 }
