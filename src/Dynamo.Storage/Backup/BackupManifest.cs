@@ -157,7 +157,8 @@ public sealed record BackupManifest
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or JsonException)
         {
-            throw new StorageOpenException($"The backup {folder} cannot be read: {fault.Message}", fault);
+            var cause = fault is JsonException ? $"{FileName} is malformed; use another copy or backup. " : "";
+            throw new StorageOpenException($"The backup {folder} cannot be read: {cause}{fault.Message}", fault);
         }
     }
 }
