@@ -178,7 +178,9 @@ public sealed class MovingGroupTests
     {
         var (c, random) = (new ConsistentCluster(seed: (ulong)seed, partitions: 16), new Random(seed));
         var (nodes, writes) = (c.Cluster.Nodes, new List<List<Outcome>>());
-        Key[] keys = [.. Enumerable.Range(0, 2000).Select(static i => ConsistentCluster.KeyOf($"k{i}"))];
+
+        // The writes must last for the whole join, whose moves yield to them.
+        Key[] keys = [.. Enumerable.Range(0, 6000).Select(static i => ConsistentCluster.KeyOf($"k{i}"))];
         foreach (var key in keys) c.Put(nodes[random.Next(3)], "old", key);
         foreach (var node in nodes) c.Cluster.SyncTimes[node] = TimeSpan.FromMilliseconds(random.Next(50, 200));
         c.Cluster.MessageTime = (_, _) => TimeSpan.FromMilliseconds(random.Next(1, 150));
