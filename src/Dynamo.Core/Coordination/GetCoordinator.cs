@@ -33,6 +33,7 @@ public sealed class GetCoordinator
     private readonly ReplicaTargets _targets;
     private readonly ReadResponses _responses;
     private readonly DigestReads _digests;
+    private readonly NodeId _self;
     private readonly Instant _deadline;
     private readonly TimeSpan _replicaTimeout;
     private Instant _replicaDeadline;
@@ -47,6 +48,7 @@ public sealed class GetCoordinator
         Quorum = quorum;
         _lastWriteWins = lastWriteWins;
         _targets = targets;
+        _self = self;
         _get = new ReplicaGet(id, targets.Partition, key);
         _responses = new ReadResponses(quorum, targets.Primaries.Length, key.IsData);
         _digests = new DigestReads(_get, _responses, targets, quorum.R, self, now, replicaTimeout);
@@ -71,7 +73,7 @@ public sealed class GetCoordinator
     public Instant Deadline =>
         IsFinished ? Instant.Never : Instant.Min(_digests.SourceDeadline ?? _replicaDeadline, _deadline);
 
-    /// <summary>Whether this node is isolated, in which case the get fails as soon as a replica times out.</summary>
+    /// <summary>Whether this node is isolated, so that a get that needs another node fails at its first timeout.</summary>
     public bool HearsNobody { init => _isIsolated = value; }
 
     internal GetState State { get; private set; } = GetState.AwaitingQuorum;
@@ -96,6 +98,7 @@ public sealed class GetCoordinator
         slot.IsRefilling = reply.IsUnfilled;
         _responses.Complete(slot, reply.Status, reply.Record);
         OnResponse(effects);
+        if (from == _self) FailIfIsolated(effects);
     }
 
     /// <summary>Handles a replica's digest. Late and duplicate responses are ignored.</summary>
@@ -204,6 +207,9 @@ public sealed class GetCoordinator
     {
         if (State != GetState.AwaitingQuorum || !_isIsolated) return;
         if (!_responses.Slots.Exists(static s => s is { Status: null, HasTimedOut: true })) return;
+        // A slow local replica says nothing about the network.
+        if (Quorum.R == 1 && _responses.SlotOf(_self) is { Status: null } own
+            && Quorum.PR <= (own.Target.IsPrimary ? 1 : 0)) return;
         var unmet = _responses.Unmet();
         Fail(new Unavailable(unmet.Kind, unmet.Needed, unmet.Got));
         Finish(effects);

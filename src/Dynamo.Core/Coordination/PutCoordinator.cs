@@ -87,7 +87,7 @@ public sealed class PutCoordinator
     /// <summary>The time to live, or null for none. The local replica turns it into the expiry time of all replicas.</summary>
     public TimeSpan? Ttl { get; init; }
 
-    /// <summary>Whether this node is isolated, in which case the put fails as soon as a replica times out.</summary>
+    /// <summary>Whether this node is isolated, so that a put that needs another node fails at its first timeout.</summary>
     public bool HearsNobody { init => _isIsolated = value; }
 
     /// <summary>The number of replica writes requested so far, including the local one.</summary>
@@ -301,6 +301,8 @@ public sealed class PutCoordinator
     private void FailIfIsolated()
     {
         if (State != PutState.AwaitingQuorum || !_isIsolated || !_acks.HasTimedOutSlot) return;
+        // A slow local disk says nothing about the network.
+        if (_acks.CanBeMetBy(_self)) return;
         if (_request.Options.FallbackTime is not null) OnQuorumTimeout();
         else Respond(Failure(_acks.Unmet(QuorumState.Pending) ?? default));
     }
@@ -356,6 +358,7 @@ public sealed class PutCoordinator
         }
 
         Advance();
+        if (slot.Node == _self) FailIfIsolated();
     }
 
     // Under overload each fallback in turn would reject the write too, so the hint stays on this node instead.

@@ -78,6 +78,12 @@ internal sealed class WriteAcknowledgements(WriteGroup[] groups)
         return true;
     }
 
+    /// <summary>Returns whether one node's writes meet every quorum, provided that its open ones succeed.</summary>
+    public bool CanBeMetBy(NodeId node) => Array.TrueForAll(groups, group =>
+        group.Quorum is { W: <= 1, DW: <= 1, PW: <= 1 } && group.HasMember(node) && Slots.Exists(slot =>
+            slot.Node == node && slot.State != SlotState.Rejected && group.Owners.Contains(slot.Owner)
+            && (group.Quorum.PW == 0 || slot.Owner == node)));
+
     /// <summary>Returns the owners that are not covered and for which <paramref name="node"/> has no slot yet.</summary>
     public List<NodeId> OwnersNeedingHintAt(NodeId node) =>
     [

@@ -88,6 +88,25 @@ public class CoordinatorStateTests
         Assert.Null(get.Result!.Failure);
     }
 
+    [Theory]
+    [InlineData(1, StoreReadStatus.Missing, true)]
+    [InlineData(1, StoreReadStatus.Failed, false)]
+    [InlineData(2, StoreReadStatus.Missing, false)]
+    public void An_isolated_get_waits_only_for_a_local_replica_that_can_meet_R(int r, StoreReadStatus read, bool meets)
+    {
+        var quorum = new ReadQuorum(3, r, 0, NotFoundOk: true, BasicQuorum: false);
+        var get = new GetCoordinator(Id, Cart, quorum, false, Targets(), Ring.Nodes[0], Start, Timeout, ReplicaTimeout)
+        {
+            HearsNobody = true,
+        };
+        get.Start(_effects);
+        get.OnTime(get.Deadline, _effects);
+        Assert.Equal(r > 1, get.Result is not null);
+
+        get.OnReply(Ring.Nodes[0], new ReplicaGetReply(Id, read, Record.Empty), _effects);
+        Assert.Equal(meets, get.Result!.Failure is null);
+    }
+
     private static ReplicaTargets Targets() => View.TargetsOf(Ring.PartitionOf(Cart), 3);
 
     private static CoordinateWriteReply LocalReply(WriteRefusal refusal) =>

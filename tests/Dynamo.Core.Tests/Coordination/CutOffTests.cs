@@ -1,3 +1,5 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
 using Dynamo.Testing;
 
 namespace Dynamo.Core.Tests.Coordination;
@@ -84,6 +86,25 @@ public class CutOffTests
         }
     }
 
+    [Theory]
+    [MemberData(nameof(Cases))]
+    public void A_put_with_W_1_waits_for_a_slow_local_disk(int nodes, int position)
+    {
+        var cluster = new VirtualCluster(nodes) { WrapStore = static (_, store) => DiskStore.Over(store) };
+        foreach (var restarted in cluster.Nodes)
+        {
+            cluster.Kill(restarted);
+            cluster.Start(restarted);
+        }
+
+        cluster.Run(TimeSpan.FromSeconds(10));
+        var node = Isolate(cluster, position);
+        cluster.Run(TimeSpan.FromSeconds(1.8));
+        cluster.SyncTimes[node] = NodeSettings.Standard.ReplicaTimeout * 1.5;
+        var options = new PutOptions { W = QuorumSize.One };
+        for (var i = 0; i < 3; i++) Assert.IsType<Stored>(cluster.Put(node, Key, "alone", options: options));
+    }
+
     [Fact]
     public void Two_nodes_partitioned_together_form_a_quorum_regardless_of_preference_list_position()
     {
@@ -116,5 +137,22 @@ public class CutOffTests
         var node = cluster.Ring.PreferenceList(cluster.Ring.PartitionOf(Key), cluster.Nodes.Count)[position];
         cluster.Partition([node], [.. cluster.Nodes.Where(other => other != node)]);
         return node;
+    }
+
+    // Like a store on a disk, it lets a put replicate before the local write is durable.
+    [SuppressMessage("Performance", "CA1852", Justification = "DispatchProxy derives a class from it.")]
+    private class DiskStore : DispatchProxy
+    {
+        private INodeStore _store = null!;
+
+        public static INodeStore Over(INodeStore store)
+        {
+            var proxy = Create<INodeStore, DiskStore>();
+            ((DiskStore)proxy)._store = store;
+            return proxy;
+        }
+
+        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) =>
+            targetMethod!.Name == $"get_{nameof(INodeStore.IsImmediate)}" ? false : targetMethod.Invoke(_store, args);
     }
 }
