@@ -95,4 +95,5 @@ internal enum HealingRule
     RecheckDisks,
     AwaitFallback,
     AwaitVoters,
+    NeedStore,
 }

@@ -15,6 +15,9 @@ internal sealed record HealingReport(
     HealingGossip Registers, bool IsStored, long Room, long PartitionBytes, ImmutableArray<MemberEvidence> Members)
     : Message
 {
+    /// <summary>The <see cref="Room"/> of a node without a voter id, or whose last write has failed.</summary>
+    public const long CannotWrite = long.MinValue;
+
     /// <summary>The size of the largest partition that the node stores.</summary>
     public long LargestBytes { get; init; }
 }

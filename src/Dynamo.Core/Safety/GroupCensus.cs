@@ -31,6 +31,11 @@ internal sealed class GroupCensus
     /// <summary>Whether enough voters have confirmed that they serve requests.</summary>
     public bool HasMajority => Latest.Nodes.Count(IsHeldBy) >= Latest.Majority;
 
+    /// <summary>Whether a majority of the voters has been restored from backups in which they were active.</summary>
+    public bool IsRestored => Latest.Majority <= Latest.Nodes.Count(node =>
+        _replies.GetValueOrDefault(node)?.Reports[_offset] is { Fault: GroupFault.Restored } report
+        && report.Configuration.Equals(Latest));
+
     /// <summary>Whether the responding members serve requests, although some may still be copying.</summary>
     public bool ServesWhileSyncing => Latest is { Epoch: > 0, IsForced: false }
         && Latest.Voters.Count(voter => !_unknown.Contains(voter.Node)

@@ -32,11 +32,16 @@ public abstract class ClusterRestoreFixture : CopyFixture
         Task.WhenAll(Names.Select(name => Read(cluster, bucket, name)));
 
     /// <summary>Follows the procedure for restoring all nodes, and returns what each restore printed.</summary>
-    protected async Task<List<string>> RestoreAll(EmbeddedCluster cluster, string backups, params string[] options)
+    protected Task<List<string>> RestoreAll(EmbeddedCluster cluster, string backups, params string[] options) =>
+        RestoreAllBut("", cluster, backups, options);
+
+    /// <summary>Does the same, except that one node starts with its own data directory.</summary>
+    protected async Task<List<string>> RestoreAllBut(
+        string kept, EmbeddedCluster cluster, string backups, params string[] options)
     {
         var nodes = Enumerable.Range(1, cluster.Nodes.Count).Select(static i => $"node{i}").ToList();
         var output = new List<string>();
-        foreach (var node in nodes)
+        foreach (var node in nodes.Where(node => node != kept))
         {
             cluster.Kill(node);
             var data = Path.Combine(DataFolderOf(cluster), node);

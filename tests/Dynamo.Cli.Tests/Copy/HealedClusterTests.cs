@@ -34,14 +34,10 @@ public sealed class HealedClusterTests : ClusterRestoreFixture
     [Fact]
     public async Task A_late_backup_of_a_member_that_is_out_brings_no_deleted_key_back()
     {
-        var cluster = await StartWithType(nodes: 4, FastReaping with { HealAfter = Settings.HealAfter });
-        await Eventually("the keys are written", () => WriteAll(cluster, "old"));
+        var cluster = await StartWithKeys();
         var stale = Path.Combine(await Backup(cluster, "before"), "node4");
         await KillAndHeal(cluster, "node4");
-        foreach (var key in Names.Select(static name => Key.Of(Consistent, name)))
-            Assert.IsType<Stored>(await cluster["node1"].WriteIf(key, null, WriteCondition.None));
-        await Eventually("the tombstones are reaped", () => cluster.Nodes.Take(3).All(static node =>
-            node.Port.Reading().Held.Tombstones == 0));
+        await DeleteAndReap(cluster);
         var backups = await Backup(cluster, exitCode: 1);
         Directory.Move(stale, Path.Combine(backups, "node4"));
         Downgrade(backups);
@@ -58,6 +54,18 @@ public sealed class HealedClusterTests : ClusterRestoreFixture
     }
 
     [Fact]
+    public async Task The_old_disk_of_a_member_that_was_out_brings_no_deleted_key_back_after_a_restore()
+    {
+        var cluster = await StartWithKeys();
+        await KillAndHeal(cluster, "node4");
+        await DeleteAndReap(cluster);
+
+        await RestoreAllBut("node4", cluster, await Backup(cluster, exitCode: 1));
+
+        Assert.Equal([""], (await ReadAll(cluster, Consistent)).Distinct());
+    }
+
+    [Fact]
     public async Task Status_reports_a_pause_until_healing_is_resumed()
     {
         var cluster = await Start("shop", nodes: 3, settings: Settings);
@@ -70,6 +78,21 @@ public sealed class HealedClusterTests : ClusterRestoreFixture
         await Eventually("the pause has ended", async () => !await IsPaused());
 
         async Task<bool> IsPaused() => (await Run(cluster, "status")).Text.Contains("paused for another 4 hours");
+    }
+
+    private async Task<EmbeddedCluster> StartWithKeys()
+    {
+        var cluster = await StartWithType(nodes: 4, FastReaping with { HealAfter = Settings.HealAfter });
+        await Eventually("the keys are written", () => WriteAll(cluster, "old"));
+        return cluster;
+    }
+
+    private static async Task DeleteAndReap(EmbeddedCluster cluster)
+    {
+        foreach (var key in Names.Select(static name => Key.Of(Consistent, name)))
+            Assert.IsType<Stored>(await cluster["node1"].WriteIf(key, null, WriteCondition.None));
+        await Eventually("the tombstones are reaped", () => cluster.Nodes.Take(3).All(static node =>
+            node.Port.Reading().Held.Tombstones == 0));
     }
 
     private static Task KillAndHeal(EmbeddedCluster cluster, string node)

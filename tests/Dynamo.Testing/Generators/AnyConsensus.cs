@@ -77,7 +77,7 @@ internal static class AnyConsensus
         Any.MaybeSpan(r));
 
     private static GroupReport Report(Prng r) =>
-        new(Configuration(r), (GroupRole)r.Below(7), r.Chance(0.5)) { Fault = (GroupFault)r.Below(4) };
+        new(Configuration(r), (GroupRole)r.Below(7), r.Chance(0.5)) { Fault = (GroupFault)r.Below(5) };
 
     private static GroupConfiguration? MaybeConfiguration(Prng r) => r.Chance(0.5) ? Configuration(r) : null;
 

@@ -103,6 +103,7 @@ internal sealed class ConsensusGroup
             return _node.View.FormatLevel < GroupConfiguration.MergeLevel || report.Fault != GroupFault.None ? report
                 : State.IsUnmerged ? report with { Fault = GroupFault.Unmerged }
                 : Rows.AreUnreadable ? report with { Fault = GroupFault.Unreadable }
+                : State.IsRestoredVoter ? report with { Fault = GroupFault.Restored }
                 : report.Role == GroupRole.Syncing && Role == GroupRole.Syncing && _gauge.IsStalled
                     ? report with { Fault = GroupFault.Stalled }
                 : report;

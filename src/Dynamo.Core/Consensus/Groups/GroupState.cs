@@ -21,6 +21,9 @@ internal sealed record GroupState(
     public bool IsUnmerged =>
         Report.Fault == GroupFault.Unmerged || (Report.Role == GroupRole.Retired && Floor == UnmergedMark);
 
+    /// <summary>Whether the store was active in this configuration under an earlier voter id. Not stored.</summary>
+    public bool IsRestoredVoter { get; private init; }
+
     /// <summary>Reads a group's state from the store.</summary>
     /// <exception cref="StoreFailedException">The entry cannot be read.</exception>
     public static GroupState Load(INodeStore store, ConsistentType type, PartitionId partition, Voter self)
@@ -38,11 +41,13 @@ internal sealed record GroupState(
         if (state.IsUnmerged) return state with { VoterId = self.Id };
 
         // A store with a new id has forgotten later votes. Its rows are kept in case an administrator accepts a loss.
-        return state.VoterId == self.Id ? state : new GroupState(self.Id, state.Report with
+        if (state.VoterId == self.Id) return state;
+        var report = state.Report with
         {
             Role = state.Report.Role == GroupRole.None ? GroupRole.None : GroupRole.Retired,
             IsSource = false,
-        });
+        };
+        return new GroupState(self.Id, report) { IsRestoredVoter = state.Report.Role == GroupRole.Active };
     }
 
     /// <summary>Returns the state of a group whose rows come from a backup. No store has the voter id 0.</summary>
@@ -73,7 +78,7 @@ internal sealed record GroupState(
     }
 
     public GroupState WithRole(GroupRole role, bool isSource) =>
-        this with { Report = Report with { Role = role, IsSource = isSource } };
+        this with { Report = Report with { Role = role, IsSource = isSource }, IsRestoredVoter = false };
 
     /// <summary>Returns the state after learning a later configuration, which seals the current epoch.</summary>
     public GroupState Adopt(GroupConfiguration next, Voter self)

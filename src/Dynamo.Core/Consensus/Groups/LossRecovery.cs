@@ -190,10 +190,11 @@ internal sealed class LossRecovery(
 
     // An active voter has every value of the earlier epochs, except those that were deleted and reaped since. The rows
     // of a former voter could only bring those back. A voter's restored rows may be newer, and are merged.
+    // One restored voter proves less than an active one, because its restore omits rows that newer backups supersede.
     private static NodeId[] StaleMembers(GroupCensus group, Dictionary<NodeId, GroupSurveyReply> replies, int offset)
     {
         var latest = group.Latest;
-        var hasSurvivor = group.IsLost && latest.Epoch > 0 && latest.Nodes.Any(group.IsHeldBy);
+        var hasSurvivor = group.IsLost && latest.Epoch > 0 && (latest.Nodes.Any(group.IsHeldBy) || group.IsRestored);
         return hasSurvivor ? [.. replies.Keys.Where(IsStale)] : [];
 
         bool IsStale(NodeId member)

@@ -49,7 +49,7 @@ internal sealed class Healer(NodeId self, INodeStore store, NodeSettings setting
         if (_pauses.Count > 0) Broadcast(_pauses[0].Id, effects);
         if (now < _nextRoundAt || !IsEnabled) return;
         _nextRoundAt = now + Interval;
-        _registers.RetryWrite(effects);
+        _registers.Rewrite(testsStore: Out.Contains(self), effects);
         EndSurvey(now, effects);
         StartRound(now, effects);
     }
@@ -139,7 +139,9 @@ internal sealed class Healer(NodeId self, INodeStore store, NodeSettings setting
         List<NodeId> listed = [.. Out.Members.Select(static member => member.Node)];
         var members = listed.Union(_view.Everybody.Where(node => !_view.IsReachable(node))).Select(node =>
             new MemberEvidence(node, _view.IsReachable(node), _contacts.DurationOf(node), TallyOf(node)));
-        var room = _view.VoterId == 0 ? -1 : (store as IDiskUsage)?.MeasureRoom(HealingSurvey.MaxDiskPercent);
+        var room = _view.VoterId == 0 || _registers.HasWriteFailed
+            ? HealingReport.CannotWrite
+            : (store as IDiskUsage)?.MeasureRoom(HealingSurvey.MaxDiskPercent);
         var sizes = (store.Sizes()?.Values ?? []).Select(static size => size.Bytes).DefaultIfEmpty().ToList();
         var mean = sizes.Sum() / sizes.Count;
         return new(_registers.ToMessage(id), _registers.IsStored, room ?? long.MaxValue, mean, [.. members])

@@ -21,7 +21,14 @@ internal static class HealingFindings
 
         foreach (var (node, isReturning) in set.Members)
         {
-            if (survey.IsReachable(node))
+            if (survey.CannotWrite(node))
+            {
+                yield return new(
+                    HealthSeverity.Warning, "healing_blocked", node.Name,
+                    $"The votes of {node} cannot move back, because it cannot store them.",
+                    "Resolve the cause that the node reports, such as a full or failed disk.");
+            }
+            else if (survey.IsReachable(node))
             {
                 var state = isReturning ? "are moving back" : $"move back once it has been up for {Format(returnTime)}";
                 yield return new(HealthSeverity.Note, "returning", node.Name, $"The votes of {node} {state}.", "");

@@ -34,6 +34,8 @@ internal sealed class HealingRegisters
 
     public bool IsStored => _durability == Durability.Stored;
 
+    public bool HasWriteFailed { get; private set; }
+
     public bool WereEverSet => Out.Stamp != default || Pause.Stamp != default;
 
     public HealingGossip ToMessage(RequestId id = default) => new(id, Out, Pause);
@@ -58,14 +60,17 @@ internal sealed class HealingRegisters
         if (hasSet || hasPause) Write(effects);
     }
 
-    public void RetryWrite(Effects effects)
+    /// <summary>Repeats a failed write, or also a successful one in order to test the store.</summary>
+    public void Rewrite(bool testsStore, Effects effects)
     {
-        if (_durability == Durability.Unwritten) Write(effects);
+        if (_durability == Durability.Unwritten || (testsStore && IsStored)) Write(effects);
     }
 
     public void OnWritten(WriteId id, WriteResult result)
     {
-        if (id == _lastWrite) _durability = result.Ok ? Durability.Stored : Durability.Unwritten;
+        if (id != _lastWrite) return;
+        _durability = result.Ok ? Durability.Stored : Durability.Unwritten;
+        HasWriteFailed = !result.Ok;
     }
 
     private void Write(Effects effects)

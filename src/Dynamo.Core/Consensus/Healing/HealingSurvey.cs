@@ -5,8 +5,8 @@ namespace Dynamo.Core;
 /// <summary>The rules by which members go out and come back in, applied to the reports of one survey.</summary>
 /// <remarks>
 /// <code>
-///   in --silent--> out --reachable--> returning --its votes are back--> in
-///                   ^-------silent--------+
+///   in --silent--> out --reachable and writing--> returning --its votes are back--> in
+///                   ^---silent, or a write fails------+
 /// </code>
 /// </remarks>
 internal sealed class HealingSurvey(
@@ -89,6 +89,9 @@ internal sealed class HealingSurvey(
 
     public bool IsReachable(NodeId node) => view.IsReachable(node);
 
+    public bool CannotWrite(NodeId node) =>
+        reports.GetValueOrDefault(node)?.Room == HealingReport.CannotWrite && current.Obeys(HealingRule.NeedStore);
+
     public int CountSubstituted(NodeId node) => EvidenceOn(node).Sum(static evidence => evidence.Votes.Substituted);
 
     // A member that fails again while it is returning counts as out, because fallbacks may still have its votes.
@@ -119,8 +122,9 @@ internal sealed class HealingSurvey(
         && (IsMajority(view, current, witnesses) || !current.Obeys(HealingRule.NeedMajority));
 
     // A surveying node that is alone proves nothing. Other members that are out count, because all may be.
-    private OutMember Readmit(OutMember member) =>
-        2 * Witnesses(member.Node, isReachable: true, ReturnTime(settings)).Count >= reports.Count
+    private OutMember Readmit(OutMember member) => CannotWrite(member.Node) ? member with { IsReturning = false }
+        : reports.ContainsKey(member.Node)
+            && 2 * Witnesses(member.Node, isReachable: true, ReturnTime(settings)).Count >= reports.Count
             ? member with { IsReturning = true }
             : member;
 

@@ -44,6 +44,9 @@ internal enum GroupFault
 
     /// <summary>The node is syncing, but has made no progress for <see cref="GroupGauge.StallTime"/>.</summary>
     Stalled,
+
+    /// <summary>The store is a copy, such as a backup, of a voter that was active in the configuration.</summary>
+    Restored,
 }
 
 /// <summary>The part of a <see cref="GroupState"/> that a node reports to others.</summary>
@@ -69,7 +72,7 @@ internal sealed record GroupReport(GroupConfiguration Configuration, GroupRole R
     public static GroupReport Read(ref WireReader from)
     {
         var (configuration, role) = (GroupConfiguration.Read(ref from), (GroupRole)from.Count((int)GroupRole.Resigned));
-        var flags = from.Count(((int)GroupFault.Stalled << 1) | 1);
+        var flags = from.Count(((int)GroupFault.Restored << 1) | 1);
         return new GroupReport(configuration, role, IsSource: (flags & 1) == 1) { Fault = (GroupFault)(flags >> 1) };
     }
 

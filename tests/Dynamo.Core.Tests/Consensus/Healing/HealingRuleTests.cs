@@ -17,6 +17,7 @@ public sealed class HealingRuleTests
         [HealingRule.RecheckDisks] = MovesToFullDisk,
         [HealingRule.AwaitFallback] = ClearsThirdCopy,
         [HealingRule.AwaitVoters] = ReturnsBesideDeadVoter,
+        [HealingRule.NeedStore] = ReturnsToFailedDisk,
     };
 
     public static TheoryData<string> Rules => [.. Enum.GetNames<HealingRule>().Skip(1)];
@@ -174,6 +175,18 @@ public sealed class HealingRuleTests
         c.Cluster.Start(other);
         c.Store.RunUntil(() => c.Groups[0].Nodes.Contains(owner));
         return hasReturned;
+    }
+
+    private static bool ReturnsToFailedDisk(HealingRule bug)
+    {
+        var c = new HealingCluster(bug: bug);
+        var owner = c.Store.Owners[2];
+        c.KillAndWait(owner);
+        c.Cluster.Start(owner);
+        c.Run(1);
+        c.Cluster.InterceptWrite = (node, _) => node == owner ? new WriteResult("The disk is full.") : null;
+        c.Run(90);
+        return c.Groups[0].Nodes.Contains(owner);
     }
 
     private static bool IsUnblocked(HealingCluster c, string reason)

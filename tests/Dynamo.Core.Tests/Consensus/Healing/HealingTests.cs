@@ -76,6 +76,31 @@ public sealed class HealingTests
         Assert.True(c.Cluster.Machine(c.Nodes[0]).View!.Out.IsOut(c.Nodes[3]));
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void A_member_stays_out_while_it_cannot_write(int secondsBeforeFault)
+    {
+        var c = new HealingCluster();
+        var (broken, dead) = (c.Nodes[4], c.Nodes[3]);
+        c.KillAndWait(broken);
+        c.Cluster.Start(broken);
+        c.Run(secondsBeforeFault);
+        c.Cluster.InterceptWrite = (node, _) => node == broken ? new WriteResult("The disk is full.") : null;
+        c.Run(60);
+
+        c.KillAndWait(dead);
+
+        Assert.All(c.Keys, key => Assert.Equal("first", c.Store.Read(c.Nodes[0], key)));
+        Assert.Contains($"healed: {dead}", c.Status);
+        Assert.Contains($"healing_blocked: The votes of {broken} cannot move back", c.Status);
+
+        c.Cluster.InterceptWrite = static (_, _) => null;
+        c.Cluster.Start(dead);
+        c.Run(60);
+        Assert.True(c.Cluster.Machine(c.Nodes[0]).View!.Out.IsEmpty);
+    }
+
     [Fact]
     public void A_partition_far_above_the_mean_size_does_not_fill_a_fallback()
     {
