@@ -62,7 +62,11 @@ internal sealed class Session(Terminal terminal)
         if (command.Arguments.Any(static argument => argument.Name == KeyArguments.BucketName)) command.Options.Add(BucketType);
         command.SetAction(async (parse, cancel) =>
         {
-            using var node = new NodeClient(parse.GetValue(Url)!, Access(parse)) { BucketType = parse.GetValue(BucketType) };
+            using var node = new NodeClient(parse.GetValue(Url)!, Access(parse))
+            {
+                BucketType = parse.GetValue(BucketType),
+                Time = Terminal.Time,
+            };
             return await action(parse, node, cancel);
         });
     }

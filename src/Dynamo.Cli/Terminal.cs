@@ -7,7 +7,7 @@ using Spectre.Console;
 
 namespace Dynamo.Cli;
 
-/// <summary>A command's standard output, standard error and environment.</summary>
+/// <summary>A command's standard output, standard error, environment and clock.</summary>
 internal sealed class Terminal
 {
     // One object per line, and text stays readable: the output goes to a terminal or a program, never into a web page.
@@ -53,6 +53,9 @@ internal sealed class Terminal
 
     /// <summary>The lookup function for environment variables.</summary>
     public Func<string, string?> Environment { get; init; } = System.Environment.GetEnvironmentVariable;
+
+    /// <summary>The clock with which commands poll nodes.</summary>
+    public TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <summary>Returns whether the reader of standard output has closed it.</summary>
     public Func<bool> IsOutputClosed { get; init; } = static () => false;

@@ -76,8 +76,8 @@ internal sealed class FakeNode : IAsyncDisposable
         };
     }
 
-    /// <summary>Runs the tool against this node.</summary>
-    public Task<ToolRun> Run(params string[] args) => ToolRun.Of([.. args, "--url", Url]);
+    /// <summary>Runs the tool against this node, without its pauses between polls.</summary>
+    public Task<ToolRun> Run(params string[] args) => ToolRun.With([], new SkippingTime(), [.. args, "--url", Url]);
 
     public async ValueTask DisposeAsync() => await _app.DisposeAsync();
 
@@ -109,13 +109,17 @@ internal sealed record ToolRun(int ExitCode, byte[] Output, string Error)
     public static Task<ToolRun> Of(params string[] args) => With([], args);
 
     /// <summary>Runs the tool with some environment variables overridden.</summary>
-    public static async Task<ToolRun> With(Dictionary<string, string> variables, params string[] args)
+    public static Task<ToolRun> With(Dictionary<string, string> variables, params string[] args) =>
+        With(variables, TimeProvider.System, args);
+
+    public static async Task<ToolRun> With(Dictionary<string, string> variables, TimeProvider time, string[] args)
     {
         using var output = new MemoryStream();
         await using var error = new StringWriter { NewLine = "\n" };
         var code = await CommandLine.Run(args, new Terminal(output, error, interactive: false)
         {
             Environment = name => variables.GetValueOrDefault(name) ?? Environment.GetEnvironmentVariable(name),
+            Time = time,
         });
         return new ToolRun(code, output.ToArray(), error.ToString());
     }

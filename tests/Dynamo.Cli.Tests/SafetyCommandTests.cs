@@ -126,6 +126,19 @@ public sealed class SafetyCommandTests : IDisposable
             """;
     }
 
+    [Fact]
+    public async Task Waiting_reports_its_progress_and_fails_at_its_timeout()
+    {
+        await using var node = await FakeNode.Start();
+        node.On("GET /admin/safe-to-stop?allow_downtime=false&node=n", 503, "m lacks the keys.");
+
+        var run = await node.Run("wait", "safe-to-stop", "n", "--timeout", "60");
+
+        Assert.Equal(1, run.ExitCode);
+        Assert.StartsWith("Waiting: m lacks the keys.", run.Error);
+        Assert.Equal(1 + (60 * 4), node.Requests.Count);
+    }
+
     [Theory]
     [InlineData("groups_missing", "1. n lacks keys. Wait.")]
     [InlineData("unresponsive", "1. n is refilling. Do not stop another node.")]

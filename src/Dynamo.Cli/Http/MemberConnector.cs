@@ -26,7 +26,12 @@ internal sealed class MemberConnector(NodeClient firstNode, string? self, string
         var credentials = access?.Token is null ? firstNode.Access : access;
         for (var i = 0; ; i++)
         {
-            var client = new NodeClient(urls[i], credentials, timeout) { Expected = new ExpectedNode(name, cluster), Advice = "If it is up, this machine cannot reach it." };
+            var client = new NodeClient(urls[i], credentials, timeout)
+            {
+                Expected = new ExpectedNode(name, cluster),
+                Advice = "If it is up, this machine cannot reach it.",
+                Time = firstNode.Time,
+            };
             try
             {
                 return new MemberConnection(client, await client.Json(NodeClient.ClusterPath, cancel));

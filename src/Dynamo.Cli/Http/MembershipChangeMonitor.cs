@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Dynamo.Cli.Commands;
 
 namespace Dynamo.Cli.Http;
@@ -48,7 +47,7 @@ internal sealed class MembershipChangeMonitor(NodeClient committer, NodeAccess? 
             onProgress(statuses);
             if (membership.Next is null && statuses.All(static status => status.Step != "leaving" && (status.IsSettled || status.Step == "silent"))
                 && membership.Nodes.All(static row => row.Step != "leaving")) return;
-            await Task.Delay(polls < QuickPolls ? PollInterval : LongPollInterval, cancel);
+            await Task.Delay(polls < QuickPolls ? PollInterval : LongPollInterval, committer.Time, cancel);
         }
     }
 
@@ -88,7 +87,7 @@ internal sealed class MembershipChangeMonitor(NodeClient committer, NodeAccess? 
     // A node that is busy with the change may shed this request.
     private async Task<T> QueryCommitter<T>(CancellationToken cancel)
     {
-        var started = Stopwatch.GetTimestamp();
+        var started = committer.Time.GetTimestamp();
         while (true)
         {
             try
@@ -96,9 +95,9 @@ internal sealed class MembershipChangeMonitor(NodeClient committer, NodeAccess? 
                 return await committer.Json<T>(ClusterCommand.Path, cancel);
             }
             catch (CommandFailure failure) when (failure.ExitCode == ExitCode.Unavailable
-                && Stopwatch.GetElapsedTime(started) < GroupWait.SurveyTimeout)
+                && committer.Time.GetElapsedTime(started) < GroupWait.SurveyTimeout)
             {
-                await Task.Delay(PollInterval, cancel);
+                await Task.Delay(PollInterval, committer.Time, cancel);
             }
         }
     }

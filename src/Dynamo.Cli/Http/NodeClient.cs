@@ -57,6 +57,9 @@ internal sealed class NodeClient : IDisposable
     /// <summary>The credentials in use, including a password from the URL.</summary>
     public NodeAccess Access { get; }
 
+    /// <summary>The clock for the pauses and deadlines of polling. Requests time out in real time.</summary>
+    public TimeProvider Time { get; init; } = TimeProvider.System;
+
     /// <summary>The node that must respond; null to accept any.</summary>
     public ExpectedNode? Expected { get; init; }
 

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Dynamo.Core;
 
 namespace Dynamo.Cli.Http;
@@ -92,11 +91,11 @@ internal sealed class NodeRepair(MemberResponse member, MemberConnector members)
         if (Error is not null || Scrub is not { CorruptLeft: > 0 }) return;
         await Query(async node =>
         {
-            var progressAt = Stopwatch.GetTimestamp();
-            while (Scrub?.CorruptLeft is > 0 and var left && Stopwatch.GetElapsedTime(progressAt) < RowRepairTimeout)
+            var progressAt = node.Time.GetTimestamp();
+            while (Scrub?.CorruptLeft is > 0 and var left && node.Time.GetElapsedTime(progressAt) < RowRepairTimeout)
             {
                 await Poll(node, cancel);
-                if (Scrub?.CorruptLeft < left) progressAt = Stopwatch.GetTimestamp();
+                if (Scrub?.CorruptLeft < left) progressAt = node.Time.GetTimestamp();
             }
 
             if (Scrub?.CorruptLeft > 0) Code = ExitCode.Failure;
@@ -105,7 +104,7 @@ internal sealed class NodeRepair(MemberResponse member, MemberConnector members)
 
     private async Task Poll(NodeClient node, CancellationToken cancel)
     {
-        await Task.Delay(PollInterval, cancel);
+        await Task.Delay(PollInterval, node.Time, cancel);
         Update(await Retry.Try(attempt => node.Json<RepairStatusResponse>("/admin/repair", attempt), cancel));
     }
 

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -63,21 +62,21 @@ internal sealed class SafetyClient(NodeClient node, NodeAccess? access)
     /// <remarks>It repeats the survey only while waiting can help, which it cannot once an operator has to act.</remarks>
     public async Task<IReadOnlyList<SafetyFinding>?> Problems(CancellationToken cancel)
     {
-        var started = Stopwatch.GetTimestamp();
+        var started = node.Time.GetTimestamp();
         for (var (lastVerified, isFirst) = (started, true); ; isFirst = false)
         {
-            if (!isFirst) await Task.Delay(PollInterval, cancel);
+            if (!isFirst) await Task.Delay(PollInterval, node.Time, cancel);
             var problems = await Survey(cancel);
 
             // A survey fails for a moment if the node sheds load or its ring changes.
             if (problems?.Any(static problem => problem.Is(SafetyProblemKind.Unverified)) != true)
-                lastVerified = Stopwatch.GetTimestamp();
-            else if (Stopwatch.GetElapsedTime(lastVerified) < SettlingTime) continue;
+                lastVerified = node.Time.GetTimestamp();
+            else if (node.Time.GetElapsedTime(lastVerified) < SettlingTime) continue;
 
             if (problems is null || problems.Any(static problem => problem.NeedsOperator)
                 || problems.All(static problem =>
                     problem.Is(SafetyProblemKind.NoRedundancy) || problem.Is(SafetyProblemKind.NoContacts))
-                || Stopwatch.GetElapsedTime(started) >= SettlingTime) return problems;
+                || node.Time.GetElapsedTime(started) >= SettlingTime) return problems;
         }
     }
 
@@ -88,7 +87,7 @@ internal sealed class SafetyClient(NodeClient node, NodeAccess? access)
     public async Task<IReadOnlyList<SafetyFinding>> AwaitGroups(
         Func<string, bool> concerns, Action<string> onWaiting, CancellationToken cancel)
     {
-        var (wait, started) = (new GroupWait(concerns, onWaiting), Stopwatch.GetTimestamp());
+        var (wait, started) = (new GroupWait(concerns, onWaiting), node.Time.GetTimestamp());
         while (true)
         {
             IReadOnlyList<SafetyFinding> problems;
@@ -101,9 +100,9 @@ internal sealed class SafetyClient(NodeClient node, NodeAccess? access)
                 problems = [Unverified(failure)];
             }
 
-            var elapsed = Stopwatch.GetElapsedTime(started);
+            var elapsed = node.Time.GetElapsedTime(started);
             if (wait.OnSurvey(problems, elapsed) is { } remaining) return remaining;
-            await Task.Delay(elapsed < SettlingTime ? PollInterval : LongPollInterval, cancel);
+            await Task.Delay(elapsed < SettlingTime ? PollInterval : LongPollInterval, node.Time, cancel);
         }
     }
 
