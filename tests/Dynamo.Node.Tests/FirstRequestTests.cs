@@ -12,8 +12,8 @@ using Xunit.Abstractions;
 
 namespace Dynamo.Node.Tests;
 
-/// <summary>Starts clusters and clients concurrently on busy cores, to expose races at startup.</summary>
-/// <remarks>Set <c>DYNAMO_ROUNDS</c> to run more rounds.</remarks>
+/// <summary>Starts nodes and clients concurrently, to expose races at startup.</summary>
+/// <remarks>Set <c>DYNAMO_ROUNDS</c> to run more rounds on busy cores.</remarks>
 [Collection(nameof(BusyCores))]
 public sealed class FirstRequestTests(ITestOutputHelper output)
 {
@@ -21,7 +21,10 @@ public sealed class FirstRequestTests(ITestOutputHelper output)
     private const string Bucket = "first", Payload = "first-value";
 
     [Fact]
-    public async Task The_first_request_through_each_API_succeeds_once_the_health_checks_pass()
+    public Task The_first_request_through_each_API_succeeds_once_the_health_checks_pass() => RunCluster("alone");
+
+    [Fact]
+    public async Task First_requests_also_succeed_on_busy_cores()
     {
         var rounds = int.TryParse(Environment.GetEnvironmentVariable("DYNAMO_ROUNDS"), out var count) ? count : 1;
         var done = new TaskCompletionSource();
