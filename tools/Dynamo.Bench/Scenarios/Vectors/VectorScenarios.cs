@@ -25,7 +25,12 @@ internal static class VectorScenarios
         },
         new("vectors-neighbour", false, "a table's latency next to searches of 50,000 --vectors", NextToSearches),
         new("vectors-lists", false, "the CPU time of items with 768 numbers", Lists),
-    }.Select(static scenario => scenario with { Schedule = new(Rounds: 1, Turns: 1, Seconds: 20, WarmUp: 20) });
+    }.Select(static scenario => scenario with { Schedule = new(Rounds: 1, Turns: 1, Seconds: 20, WarmUp: 20) })
+        .Append(new("vectors-compare", false, "searches of 20,000 --vectors, beside another build", Compare)
+        {
+            ComparesBuilds = true,
+            Schedule = Schedule.SingleRound,
+        });
 
     public static IEnumerable<Comparison> Comparisons =>
     [
@@ -75,6 +80,43 @@ internal static class VectorScenarios
         }
 
         await foreach (var sample in Pgvector.Measure(env, set, expected, cancel)) yield return sample;
+    }
+
+    private static async IAsyncEnumerable<Sample> Compare(
+        BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
+    {
+        var (set, sent) = (Read(env, 20_000), 0);
+        List<(string Name, NodeFleet Fleet, HttpCalls Calls, VectorTable Table)> subjects = [];
+        try
+        {
+            foreach (var (build, program) in env.OtherBuilds.Prepend(env.Programs.Node).Index())
+            {
+                var own = env.Within($"build{build}") with { Programs = env.Programs with { Node = program } };
+                var fleet = await Start(own, env.Nodes, cancel);
+                var calls = new HttpCalls(fleet.TableNodes, cancel);
+                var prefix = build switch { 0 => "", 1 => Comparison.Beside, _ => $"{Comparison.Beside}{build} " };
+                subjects.Add((prefix + Search, fleet, calls, new VectorTable(fleet, calls, set)));
+                await subjects[^1].Table.Load("", Cosine);
+                await Flood("", calls, subjects[^1].Table, env.WarmUp);
+            }
+
+            foreach (var (name, fleet, calls, table) in Rotation.Of(subjects, env.Turns))
+            {
+                await Task.WhenAll(subjects.Select(subject => subject.Fleet.WhenIdle(cancel)));
+                var (cpu, before) = (fleet.Processor, sent);
+                yield return (await Flood(name, calls, table, env.Seconds))
+                    .With((Sample.NodesMicroseconds, (fleet.Processor - cpu).TotalMicroseconds / (sent - before)));
+            }
+        }
+        finally
+        {
+            subjects.ForEach(static subject => subject.Calls.Dispose());
+            await Task.WhenAll(subjects.Select(static subject => subject.Fleet.DisposeAsync().AsTask()));
+        }
+
+        Task<Sample> Flood(string name, HttpCalls calls, VectorTable table, double seconds) => Loop.Closed(
+            name, 4, seconds,
+            _ => calls.Send(table.Search(calls.AnyNode, Cosine, Interlocked.Increment(ref sent) % set.Queries.Length)));
     }
 
     private static async IAsyncEnumerable<Sample> NextToSearches(
