@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace Dynamo.Build;
 
 /// <summary>The part of the test suite to run.</summary>
@@ -31,12 +33,23 @@ internal sealed record TestOptions(string? Filter, TestScope Scope)
         ["--native"] = TestScope.Native,
     };
 
+    /// <summary>How often to run the tests beside busy threads, or null to run them once without.</summary>
+    public int? Repeat { get; private init; }
+
     /// <summary>Whether the build runs the analyzers, which doubles its duration.</summary>
     public bool RunsAnalyzers => Filter is null && Scope is TestScope.Long or TestScope.All;
 
     /// <summary>Parses the arguments, or returns null if they are invalid.</summary>
     public static TestOptions? Parse(string[] args)
     {
+        if (Array.IndexOf(args, "--repeat") is >= 0 and var at)
+        {
+            return int.TryParse(args.ElementAtOrDefault(at + 1), CultureInfo.InvariantCulture, out var times)
+                && times > 0 && Parse([.. args[..at], .. args[(at + 2)..]]) is { Filter: not null, Repeat: null } rest
+                ? rest with { Repeat = times }
+                : null;
+        }
+
         var scopes = args.Where(Scopes.ContainsKey).Select(static flag => Scopes[flag]).Distinct().ToList();
         if (scopes.Count > 1) return null;
         return args.Where(static argument => !Scopes.ContainsKey(argument)).ToArray() switch

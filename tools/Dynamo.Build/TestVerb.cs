@@ -31,7 +31,9 @@ internal static class TestVerb
     {
         if (TestOptions.Parse(args) is not { } options)
         {
-            Console.Error.WriteLine("test accepts --filter EXPRESSION and one of --quick, --long, --all and --native.");
+            Console.Error.WriteLine(
+                "test accepts one of --quick, --long, --all and --native, and --filter EXPRESSION, which may have "
+                + "--repeat TIMES.");
             return 2;
         }
 
@@ -40,7 +42,8 @@ internal static class TestVerb
         var tests = Build(total, project => options.Includes(project.Name, longTests), analyzers);
         if (options.Scope == TestScope.Native && tests.Count > 0 && Steps.Run(NativeNode.BuildForTests) != 0) return 1;
         var built = clock.Elapsed;
-        RunProjects(tests, options, longTests, total);
+        if (options.Repeat is { } times) RepeatUnderLoad(times, tests, options, longTests, total);
+        else RunProjects(tests, options, longTests, total);
         if (options.Filter is { } filter && total is { Passed: 0, Failed: 0 }) total.Fail($"No test matches {filter}.");
         if (total.Skipped > 0 && Environment.GetEnvironmentVariable("DYNAMO_FAIL_ON_SKIP") == "1")
             total.Fail("CI allows no skipped tests. Install the prerequisites that are listed above.");
@@ -76,6 +79,37 @@ internal static class TestVerb
                 total.Add(project, TestProject.Run(project, options, longTests, priority));
                 progress.OnFinished(project);
             }
+        }
+    }
+
+    // Stops at the first failure, so that its results stay in artifacts/test.
+    private static void RepeatUnderLoad(
+        int times, List<Project> tests, TestOptions options, LongTests longTests, Tally total)
+    {
+        // Starting a project without a matching test takes seconds, so the first run finds the ones that matter.
+        tests.RemoveAll(project => !Passes(project));
+        using var done = new ManualResetEventSlim();
+        var load = Enumerable.Range(0, Environment.ProcessorCount)
+            .Select(_ => Task.Factory.StartNew(Spin, TaskCreationOptions.LongRunning)).ToArray();
+        for (var round = 1; round <= times && tests.Count > 0 && total.Failed == 0; round++)
+        {
+            Console.WriteLine($"Round {round} of {times}, beside {load.Length} busy threads:");
+            tests.ForEach(project => Passes(project));
+        }
+
+        done.Set();
+        Task.WaitAll(load);
+
+        bool Passes(Project project)
+        {
+            var counts = TestProject.Run(project, options, longTests, priority: null);
+            if (counts.Passed + counts.Failed + counts.Skipped.Count > 0) total.Add(project, counts);
+            return counts is { Passed: > 0, Failed: 0 };
+        }
+
+        void Spin()
+        {
+            while (!done.IsSet) Thread.SpinWait(1000);
         }
     }
 

@@ -32,7 +32,17 @@ public class TestOptionsTests
     [InlineData("--fast")]
     [InlineData("--filter", "--quick")]
     [InlineData("--all", "--quick")]
+    [InlineData("--repeat", "3")]
+    [InlineData("--filter", "a", "--repeat")]
+    [InlineData("--filter", "a", "--repeat", "0")]
+    [InlineData("--filter", "a", "--repeat", "3", "--repeat", "4")]
     public void Invalid_arguments_are_rejected(params string[] args) => Assert.Null(TestOptions.Parse(args));
+
+    [Theory]
+    [InlineData("--filter", "a", "--repeat", "3")]
+    [InlineData("--repeat", "3", "--filter=a")]
+    public void Filtered_tests_can_be_repeated(params string[] args) =>
+        Assert.True(TestOptions.Parse(args) is { Filter: "a", Repeat: 3, Scope: TestScope.All });
 
     [Fact]
     public void Every_entry_in_the_list_of_long_tests_exists()
