@@ -151,26 +151,42 @@ internal sealed class LargeSteps(BenchEnvironment env, NodeFleet fleet, LargeClu
         await Tool("cluster", "join", Testbed.NameOf(node));
         cluster.Members.Add(node);
         var (peers, clock) = (cluster.UsageOf(0, 1), Stopwatch.StartNew());
-        var sample = await cluster.Serve(Commit());
+        var commit = Commit();
+        var drop = TimeDrop(commit);
+        var sample = await cluster.Serve(commit);
         var (time, gained) = (clock.Elapsed, await cluster.LiveRows(node));
         if (gained <= 0) throw new BenchException("The new node has gained no item.");
         sample = sample.With(Speed(gained, time)).With(Costs(node, peers));
-
-        // The catalog's partition has two more voters from five nodes on. Partitions vary a little in size.
-        var extra = cluster is { IsTable: true, Members.Count: >= 5 }
-            ? 2.5 * cluster.Items.Count / env.Large.Partitions
-            : 0;
-        await cluster.Until(
-            async () => await Task.WhenAll(cluster.Members.Select(cluster.LiveRows)) is var rows
-                && rows.Min() >= 0 && rows.Sum() - extra <= (long)Copies * (cluster.Items.Count + OtherRows),
-            "former owners have not dropped their rows");
-        return sample.With(("drop_seconds", (clock.Elapsed - time).TotalSeconds));
+        return sample.With(await drop);
 
         async Task Commit()
         {
             await Tool("cluster", "commit", "--wait");
             await cluster.UntilWhole();
         }
+    }
+
+    // The command also waits for the comparisons that follow the copy, which would hide the time to drop the rows.
+    private async Task<(string, double)[]> TimeDrop(Task commit)
+    {
+        // The catalog's partition has two more voters from five nodes on. Partitions vary a little in size.
+        var extra = cluster is { IsTable: true, Members.Count: >= 5 }
+            ? 2.5 * cluster.Items.Count / env.Large.Partitions
+            : 0;
+        var (clock, copied, dropped) = (Stopwatch.StartNew(), 0.0, 0.0);
+        await cluster.Until(
+            async () =>
+            {
+                var isCommitted = commit.IsCompleted;
+                var rows = await Task.WhenAll(cluster.Members.Select(cluster.LiveRows));
+                var isDropped = rows.Min() >= 0
+                    && rows.Sum() - extra <= (long)Copies * (cluster.Items.Count + OtherRows);
+                if (rows[^1] < 0) copied = clock.Elapsed.TotalSeconds;
+                if (!isDropped) dropped = clock.Elapsed.TotalSeconds;
+                return isCommitted && isDropped;
+            },
+            "former owners have not dropped their rows");
+        return [("copy_seconds", copied), ("drop_seconds", dropped - copied)];
     }
 
     // Each node listens on another address, and a proxy takes over the one that its peers know.

@@ -86,6 +86,7 @@ internal static class VectorScenarios
         BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
         var (set, sent) = (Read(env, 20_000), 0);
+        var expected = set.Nearest(Cosine);
         List<(string Name, NodeFleet Fleet, HttpCalls Calls, VectorTable Table)> subjects = [];
         try
         {
@@ -96,8 +97,10 @@ internal static class VectorScenarios
                 var calls = new HttpCalls(fleet.TableNodes, cancel);
                 var prefix = build switch { 0 => "", 1 => Comparison.Beside, _ => $"{Comparison.Beside}{build} " };
                 subjects.Add((prefix + Search, fleet, calls, new VectorTable(fleet, calls, set)));
-                await subjects[^1].Table.Load("", Cosine);
-                await Flood("", calls, subjects[^1].Table, env.WarmUp);
+                var table = subjects[^1].Table;
+                await table.Load("", Cosine);
+                await Flood("", calls, table, env.WarmUp);
+                yield return SearchResult.Summarize($"{prefix}recall", await table.SearchAll(Cosine), expected);
             }
 
             foreach (var (name, fleet, calls, table) in Rotation.Of(subjects, env.Turns))
