@@ -33,7 +33,7 @@ internal sealed record TestOptions(string? Filter, TestScope Scope)
         ["--native"] = TestScope.Native,
     };
 
-    /// <summary>How often to run the tests beside busy threads, or null to run them once without.</summary>
+    /// <summary>The number of further rounds beside busy threads, or null for none.</summary>
     public int? Repeat { get; private init; }
 
     /// <summary>Whether the build runs the analyzers, which doubles its duration.</summary>

@@ -73,7 +73,7 @@ public sealed class GetCoordinator
     public Instant Deadline =>
         IsFinished ? Instant.Never : Instant.Min(_digests.SourceDeadline ?? _replicaDeadline, _deadline);
 
-    /// <summary>Whether this node is isolated, so that a get that needs another node fails at its first timeout.</summary>
+    /// <summary>Whether this node is isolated, so that a get that needs a peer fails at its first timeout.</summary>
     public bool HearsNobody { init => _isIsolated = value; }
 
     internal GetState State { get; private set; } = GetState.AwaitingQuorum;

@@ -87,7 +87,7 @@ public sealed class PutCoordinator
     /// <summary>The time to live, or null for none. The local replica turns it into the expiry time of all replicas.</summary>
     public TimeSpan? Ttl { get; init; }
 
-    /// <summary>Whether this node is isolated, so that a put that needs another node fails at its first timeout.</summary>
+    /// <summary>Whether this node is isolated, so that a put that needs a peer fails at its first timeout.</summary>
     public bool HearsNobody { init => _isIsolated = value; }
 
     /// <summary>The number of replica writes requested so far, including the local one.</summary>
