@@ -12,6 +12,7 @@ public sealed class VectorTests
     private readonly RunJournal _journal = new();
     private TableCluster _cluster = null!;
     private VectorClients _clients = null!;
+    private int _dimensions = 2;
 
     private Simulator Simulator => _cluster.Simulator;
 
@@ -123,6 +124,38 @@ public sealed class VectorTests
         await searching;
     });
 
+    [Fact]
+    public void Exact_vectors_spare_the_next_search_its_reads_and_make_room_for_terms()
+    {
+        _dimensions = 65;
+        Run(new Cramped(64_000), null, async () =>
+        {
+            var reads = 0;
+            Simulator.OnSend = (_, _, message) => reads += (message as VectorsReply)?.Work!.Items ?? 0;
+            await Search();
+            await _cluster.Delay(Second);
+            Assert.NotEqual(0, reads);
+            reads = 0;
+            await Search();
+            Assert.Equal(0, reads);
+
+            // The nearest item moves away, so its old vector must not count.
+            Assert.True(await _clients.Write([(0, new Point(900, 0))]));
+            await Search();
+            Assert.True(await _clients.Search(Origin, Keys));
+
+            var cache = Simulator.Nodes[0].Machine!.VectorCache!;
+            var range = Assert.Single(cache.Ranges);
+            for (var key = Keys; range.Blocks.Exists(HasVector); key++)
+                Assert.True(key < 4 * Keys && await _clients.Write([(key, new Point(key, 1))]));
+            Assert.Same(range, Assert.Single(cache.Ranges));
+            Assert.InRange(cache.Bytes, Math.Max(range.Bytes, cache.Limit / 2), cache.Limit);
+            await Search();
+        });
+
+        static bool HasVector(VectorBlock block) => block.Live.Any(entry => block.VectorAt(entry.Slot) is not null);
+    }
+
     private async Task Search(int node = 0) => Assert.True(await _clients.Search(Origin, 3, Simulator.Nodes[node]));
 
     private void Run(Mutant? mutant, string? checker, Func<Task> test)
@@ -132,7 +165,7 @@ public sealed class VectorTests
         Assert.Null(SimulatedRuntime.OnOwnThread(() =>
         {
             _cluster = new TableCluster(calm with { Settings = settings }, mutant) { Sweeps = false };
-            _clients = new VectorClients(_cluster, _journal);
+            _clients = new VectorClients(_cluster, _journal, _dimensions);
             Simulator.StartAll();
             _cluster.Start("the test", async () =>
             {
@@ -147,9 +180,9 @@ public sealed class VectorTests
         else Assert.Contains(_journal.Verdict.Findings, finding => finding.Checker == checker);
     }
 
-    private sealed class Cramped : Mutant
+    private sealed class Cramped(long bytes = 5000) : Mutant
     {
-        public override NodeSettings OnSettings(NodeSettings settings) => settings with { VectorCacheBytes = 5000 };
+        public override NodeSettings OnSettings(NodeSettings settings) => settings with { VectorCacheBytes = bytes };
     }
 
     private sealed class NeverApply : Mutant

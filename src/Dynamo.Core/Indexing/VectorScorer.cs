@@ -7,7 +7,7 @@ using static Dynamo.Core.VectorQuantizer;
 namespace Dynamo.Core;
 
 /// <summary>Computes distances from a query's vector. Lower is nearer, so a dot product is negated.</summary>
-/// <remarks>Only integers are summed with SIMD, so every node gets the same results.</remarks>
+/// <remarks>All floating-point sums have a fixed order and no FMA, so every node gets the same results.</remarks>
 internal sealed class VectorScorer
 {
     // The four products of one word then fit in 16 bits.
@@ -16,16 +16,17 @@ internal sealed class VectorScorer
     // The length of a code's error relative to its vector, and the standard deviations that a bound allows for.
     private const double CodeError = 0.11, Deviations = 3.5;
 
-    private readonly VectorQuery _query;
     private readonly VectorLayout _layout;
-    private readonly double[] _rotated = [];
+    private readonly double[] _components, _rotated = [];
     private readonly short[] _weights = [];
-    private readonly double _unit, _offset, _squaredNorm, _angleError, _roundingError;
+    private readonly double _ownSquares, _unit, _offset, _squaredNorm, _angleError, _roundingError;
 
     public VectorScorer(VectorQuery query)
     {
-        _query = query;
         _layout = query.Layout;
+        _components = new double[_layout.Dimensions];
+        for (var i = 0; i < _components.Length; i++) _components[i] = query.Vector[i];
+        _ownSquares = SumsOf(query.Vector.AsSpan()).Squares;
         if (_layout.IsExact) return;
 
         _rotated = new double[Padded(_layout.Dimensions)];
@@ -44,24 +45,14 @@ internal sealed class VectorScorer
     public double MaxErrorPerNorm { get; }
 
     /// <summary>Returns the exact distance of a vector. In double precision, no sum can overflow.</summary>
-    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public double DistanceOf(ReadOnlySpan<float> vector)
     {
-        var query = _query.Vector.AsSpan();
-        double dot = 0, own = 0, other = 0, squared = 0;
-        for (var i = 0; i < query.Length; i++)
-        {
-            double x = query[i], y = vector[i];
-            dot += x * y;
-            own += x * x;
-            other += y * y;
-            squared += (x - y) * (x - y);
-        }
-
+        var (dot, squares) = SumsOf(vector);
         return _layout.Metric switch
         {
-            VectorMetric.Cosine => own * other == 0 ? 1 : Math.Clamp(1 - (dot / Math.Sqrt(own * other)), 0, 2),
-            VectorMetric.Euclidean => Math.Sqrt(squared),
+            VectorMetric.Cosine when _ownSquares * squares == 0 => 1,
+            VectorMetric.Cosine => Math.Clamp(1 - (dot / Math.Sqrt(_ownSquares * squares)), 0, 2),
+            VectorMetric.Euclidean => Math.Sqrt(squares),
             _ => -dot,
         };
     }
@@ -105,6 +96,14 @@ internal sealed class VectorScorer
         VectorMetric.Cosine => Math.Clamp(1 + estimate, 0, 2),
         VectorMetric.Euclidean => Math.Sqrt(Math.Max(0, estimate + _squaredNorm)),
         _ => estimate,
+    };
+
+    /// <summary>Converts a distance to the unit of a quantized term's <see cref="Estimate"/>.</summary>
+    public double ToEstimate(double distance) => _layout.Metric switch
+    {
+        VectorMetric.Cosine => distance - 1,
+        VectorMetric.Euclidean => (distance * distance) - _squaredNorm,
+        _ => distance,
     };
 
     /// <summary>Returns the estimate for a vector with a certain dot product with <see cref="Rotated"/>.</summary>
@@ -152,6 +151,36 @@ internal sealed class VectorScorer
         }
 
         return Vector256.Sum(sums);
+    }
+
+    // For the Euclidean distance, the squares are those of the differences from the query.
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private (double Dot, double Squares) SumsOf(ReadOnlySpan<float> vector)
+    {
+        var subtracts = _layout.Metric == VectorMetric.Euclidean;
+        var xs = MemoryMarshal.Cast<double, Vector256<double>>(_components.AsSpan());
+
+        // Older nodes sum exact codes one component at a time, and all must get the same bits.
+        var ys = MemoryMarshal.Cast<float, Vector256<float>>(vector[..(_layout.IsExact ? 0 : _components.Length)]);
+        Vector256<double> dots = default, lanes = default;
+        for (var i = 0; i < ys.Length; i++)
+        {
+            var (x1, x2) = (xs[2 * i], xs[(2 * i) + 1]);
+            var (y1, y2) = Vector256.Widen(ys[i]);
+            if (subtracts) (y1, y2) = (y1 - x1, y2 - x2);
+            else dots += (x1 * y1) + (x2 * y2);
+            lanes += (y1 * y1) + (y2 * y2);
+        }
+
+        var (dot, squares) = (dots[0] + dots[1] + dots[2] + dots[3], lanes[0] + lanes[1] + lanes[2] + lanes[3]);
+        for (var i = ys.Length * Vector256<float>.Count; i < _components.Length; i++)
+        {
+            var y = subtracts ? vector[i] - _components[i] : vector[i];
+            dot += _components[i] * y;
+            squares += y * y;
+        }
+
+        return (dot, squares);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]

@@ -55,6 +55,45 @@ public sealed class VectorRecallTests(ITestOutputHelper output)
         Assert.All(Enumerable.Range(0, 40), i => Assert.Equal(i, voter.Search(vectors[i]).Found[0]));
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void Cached_vectors_give_the_same_results_as_items(int metric)
+    {
+        var next = Distribution("groups", 131);
+        float[][] vectors = [.. Enumerable.Range(0, 1_000).Select(_ => next())];
+        var cold = new Voter(vectors, (VectorMetric)metric, isCached: true);
+        var warm = new Voter(vectors, (VectorMetric)metric, isCached: true) { KeepsVectors = true };
+        var (coldItems, warmItems) = (0, 0);
+        for (var i = 0; i < 2 * Queries; i++)
+        {
+            var query = next();
+            var (expected, actual) = (cold.Search(query), warm.Search(query));
+            Assert.Equal(expected.Found, actual.Found);
+            (coldItems, warmItems) = (coldItems + expected.Work.Items, warmItems + actual.Work.Items);
+        }
+
+        Assert.InRange(warmItems, TopK, coldItems / 2);
+    }
+
+    [Fact]
+    public void Distances_are_right_for_every_length()
+    {
+        for (var dimensions = 1; dimensions <= 100; dimensions++)
+        {
+            var (x, y) = (Gaussian(dimensions, 3), Gaussian(dimensions, 2));
+            Assert.Equal(-Dot(x, y), Distance(VectorMetric.DotProduct), 1e-12);
+            Assert.Equal(1 - (Dot(x, y) / Math.Sqrt(Dot(x, x) * Dot(y, y))), Distance(VectorMetric.Cosine), 1e-12);
+            Assert.Equal(Math.Sqrt(Dot(x, x) + Dot(y, y) - (2 * Dot(x, y))), Distance(VectorMetric.Euclidean), 1e-9);
+
+            double Distance(VectorMetric metric) =>
+                new VectorScorer(new VectorQuery("b", default, metric, [], [.. x], TopK)).DistanceOf(y);
+        }
+
+        static double Dot(float[] x, float[] y) => x.Zip(y, static (a, b) => (double)a * b).Sum();
+    }
+
     [Fact]
     public void Easy_data_needs_few_items()
     {
@@ -180,12 +219,16 @@ public sealed class VectorRecallTests(ITestOutputHelper output)
 
         public int ItemBytes { get; init; }
 
+        public bool KeepsVectors { get; init; }
+
         public (int[] Found, SearchWork Work) Search(float[] vector)
         {
             var nearest = new NearestTerms(_query with { Vector = [.. vector] }, [true]);
             if (_cache is null) nearest.Add(_rows);
             else nearest.Add(_cache.Snapshot());
             for (var hasMore = true; hasMore;) hasMore = nearest.Shortlist.Step(ReadRow, ReadVector);
+            foreach (var (entry, read) in nearest.Shortlist.ReadVectors)
+                if (KeepsVectors) entry.Block.KeepVector(entry.Slot, read);
             return ([.. nearest.Best.Candidates.Select(static it => BitConverter.ToInt32(it.Name.Span))],
                 nearest.Shortlist.Work);
         }

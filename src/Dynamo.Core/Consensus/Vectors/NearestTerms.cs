@@ -5,7 +5,8 @@ namespace Dynamo.Core;
 /// <summary>Selects the nearest terms that pass a query's filters. It runs outside the state machine.</summary>
 /// <remarks>
 /// A term stays while the lower bound of its distance can still beat the last result: first by its sketch, and then by
-/// its code. In an <see cref="ExactSearch"/>, those that are left go to <see cref="Shortlist"/>.
+/// its code. In an <see cref="ExactSearch"/>, those that are left are ranked by their cached vector,
+/// or else go to <see cref="Shortlist"/>.
 /// </remarks>
 /// <param name="query">The query.</param>
 /// <param name="partitions">For each partition, whether its terms count.</param>
@@ -28,7 +29,7 @@ internal sealed class NearestTerms(VectorQuery query, bool[] partitions)
 
     private VectorScorer Scorer => field ??= new VectorScorer(query);
 
-    private double Bound => _needsItems ? _ceilings.Bound : Best.Bound;
+    private double Bound => _needsItems ? Math.Min(_ceilings.Bound, Scorer.ToEstimate(Best.Bound)) : Best.Bound;
 
     public void Add(List<IndexRow> rows)
     {
@@ -37,7 +38,7 @@ internal sealed class NearestTerms(VectorQuery query, bool[] partitions)
         {
             if (!Includes(partition.Index) || query.Accepts(place.Term.Span) == FilterResult.No) continue;
             var bounds = BoundsOf(place.Term.Span, Bound);
-            if (bounds.Low <= Bound) Keep(place, partition.Index, bounds);
+            if (bounds.Low <= Bound) Keep(place, partition.Index, bounds, cached: null);
         }
     }
 
@@ -61,8 +62,7 @@ internal sealed class NearestTerms(VectorQuery query, bool[] partitions)
                 if (floors[i] > bound) continue;
                 var (slot, bounds) = (slots[i], BoundsOf(block.TermAt(slots[i]), bound));
                 if (!(bounds.Low <= bound)) continue;
-                var place = new IndexPlace(block.TermMemoryAt(slot), block.EntryAt(slot).Name);
-                Keep(place, block.PartitionAt(slot), bounds);
+                Keep(block, slot, bounds);
                 bound = Bound;
             }
         }
@@ -91,16 +91,26 @@ internal sealed class NearestTerms(VectorQuery query, bool[] partitions)
         return (estimate, estimate);
     }
 
-    private void Keep(IndexPlace place, int partition, (double Low, double High) bounds)
+    private bool IsMatch(ReadOnlySpan<byte> term) => !_hasFilter || query.Accepts(term) == FilterResult.Yes;
+
+    private void Keep(VectorBlock block, int slot, (double Low, double High) bounds)
     {
-        var isMatch = query.Accepts(place.Term.Span) == FilterResult.Yes;
+        var entry = block.EntryAt(slot);
+        if (!_needsItems || block.VectorAt(slot) is not { } vector || !IsMatch(block.TermAt(slot)))
+            Keep(new IndexPlace(block.TermMemoryAt(slot), entry.Name), block.PartitionAt(slot), bounds, entry);
+        else if (Scorer.DistanceOf(vector) is var distance && distance <= Best.Bound) Best.Offer(entry.Name, distance);
+    }
+
+    private void Keep(IndexPlace place, int partition, (double Low, double High) bounds, VectorEntry? cached)
+    {
+        var isMatch = IsMatch(place.Term.Span);
         if (isMatch && !_needsItems)
         {
             Best.Offer(place.Name, bounds.Low);
             return;
         }
 
-        Shortlist.Add(place, new PartitionId(partition), bounds.Low, isMatch);
+        Shortlist.Add(place, new PartitionId(partition), bounds.Low, isMatch, cached);
         if (isMatch && bounds.High < _ceilings.Bound && _counted.Add(place with { Term = default }))
             _ceilings.Offer(place.Name, bounds.High);
     }

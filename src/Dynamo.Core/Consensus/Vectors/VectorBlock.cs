@@ -7,13 +7,15 @@ internal sealed class VectorBlock(VectorRange range, int capacity)
     public const int MinCapacity = 4, MaxCapacity = 1024;
 
     // The second is for a slot's entry, the header of its name, and its share of a dictionary.
-    private const int BlockOverhead = 192, SlotOverhead = 140;
+    private const int BlockOverhead = 192, SlotOverhead = 140, VectorOverhead = 32;
 
     private readonly int _termBytes = range.Layout.TermBytes;
     private readonly byte[] _terms = new byte[capacity * range.Layout.TermBytes];
     private readonly VectorEntry[] _entries = new VectorEntry[capacity];
     private readonly int[] _partitions = new int[capacity];
     private readonly long[] _removedAt = new long[capacity];
+    private float[]?[]? _vectors;
+    private long _vectorBytes;
 
     public VectorRange Range { get; } = range;
 
@@ -40,6 +42,10 @@ internal sealed class VectorBlock(VectorRange range, int capacity)
 
     public int PartitionAt(int slot) => _partitions[slot];
 
+    /// <summary>Returns the exact vector of a slot's item, if it has been kept.</summary>
+    /// <remarks>A code's float64 scale depends on every component, so another vector gets another slot.</remarks>
+    public float[]? VectorAt(int slot) => _vectors?[slot];
+
     public bool IsLive(int slot, long version) => _removedAt[slot] is var at && (at == 0 || at > version);
 
     public VectorEntry Append(byte[] name, int partition, ReadOnlySpan<byte> term)
@@ -55,6 +61,27 @@ internal sealed class VectorBlock(VectorRange range, int capacity)
     {
         _removedAt[slot] = version;
         Removed++;
+    }
+
+    /// <summary>Keeps the exact vector of a slot that has not been removed, and returns the growth in bytes.</summary>
+    public long KeepVector(int slot, float[] vector)
+    {
+        if (_removedAt[slot] != 0 || VectorAt(slot) is not null) return 0;
+        var growth = VectorOverhead + (vector.Length * sizeof(float));
+        if (_vectors is null) growth += Capacity * sizeof(long);
+        (_vectors ??= new float[Capacity][])[slot] = vector;
+        _vectorBytes += growth;
+        Bytes += growth;
+        return growth;
+    }
+
+    /// <summary>Releases the exact vectors, and returns their size in bytes.</summary>
+    public long DropVectors()
+    {
+        var released = _vectorBytes;
+        (_vectors, _vectorBytes) = (null, 0);
+        Bytes -= released;
+        return released;
     }
 }
 

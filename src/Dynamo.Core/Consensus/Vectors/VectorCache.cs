@@ -14,6 +14,7 @@ internal sealed class VectorCache(ConsensusNode node) : ConsensusTask(node)
     private readonly Dictionary<(string Bucket, VectorPrefix Prefix), Instant> _refusedUntil = [];
     private readonly LinkedList<VectorRange> _ranges = [];
     private readonly Queue<VectorBlock> _evicted = [];
+    private bool _hasVectors;
 
     /// <summary>The ranges, starting with the least recently used.</summary>
     public IEnumerable<VectorRange> Ranges => _ranges;
@@ -54,6 +55,21 @@ internal sealed class VectorCache(ConsensusNode node) : ConsensusTask(node)
     }
 
     public bool Has(string bucket) => _buckets.ContainsKey(bucket);
+
+    /// <summary>Keeps exact vectors that a scan has read, so that later ones need not read their items.</summary>
+    /// <remarks>They use only the first half of the limit, so that terms seldom have to displace them.</remarks>
+    public void KeepVectors(List<(VectorEntry Entry, float[] Vector)> read)
+    {
+        foreach (var (entry, vector) in read)
+        {
+            if (Bytes >= Limit / 2 || entry.Block.Range.State == VectorRangeState.Evicted) break;
+            Bytes += entry.Block.KeepVector(entry.Slot, vector);
+            _hasVectors = true;
+        }
+
+        read.Clear();
+        Trim();
+    }
 
     public override void OnTimer()
     {
@@ -132,6 +148,12 @@ internal sealed class VectorCache(ConsensusNode node) : ConsensusTask(node)
     // A load displaces only idle ranges. Otherwise two that do not fit together would reload on every search.
     private void Trim()
     {
+        if (Bytes > Limit && _hasVectors)
+        {
+            Bytes -= _ranges.SelectMany(static range => range.Blocks).Sum(static block => block.DropVectors());
+            _hasVectors = false;
+        }
+
         while (Bytes > Limit && _ranges.First?.Value is { } range)
         {
             if (Node.Now - range.UsedAt < IdleAfter)

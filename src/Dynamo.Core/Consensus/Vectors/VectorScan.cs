@@ -109,6 +109,7 @@ internal sealed class VectorScan(ConsensusNode node, ConsensusGroup?[] groups, N
             () => hasMore = _nearest.Shortlist.Step(ReadRow, readVector),
             () =>
             {
+                Node.Vectors.Cache.KeepVectors(_nearest.Shortlist.ReadVectors);
                 if (hasMore) RankItems();
                 else Respond();
             });

@@ -19,17 +19,20 @@ internal sealed class VectorShortlist(VectorQuery query, VectorScorer scorer, Ne
 
     public bool IsEmpty => _entries.Count == 0;
 
+    /// <summary>The vectors of cached terms that the steps have read, for the cache to take.</summary>
+    public List<(VectorEntry Entry, float[] Vector)> ReadVectors { get; } = [];
+
     public SearchWork Work => new(_read, HasUnread && !_hasHashedRange, HasUnread && _hasHashedRange);
 
     private bool HasUnread => _read < _entries.Count && scorer.ToDistance(_entries[_read].Low) < best.Bound;
 
     private bool MayRead => HasUnread && _read < _maxItems && (_cost < MaxCost || _read < query.Limit);
 
-    /// <summary>Adds a term with the lower bound of its estimate, and the result of its filter.</summary>
-    public void Add(IndexPlace place, PartitionId partition, double lowerBound, bool isMatch)
+    /// <summary>Adds a term with its lower bound, the result of its filter, and its entry in the cache.</summary>
+    public void Add(IndexPlace place, PartitionId partition, double lowerBound, bool isMatch, VectorEntry? cached)
     {
         _hasHashedRange |= !isMatch;
-        _entries.Add(new Entry(place, partition, lowerBound));
+        _entries.Add(new Entry(place, partition, lowerBound, isMatch ? cached : null));
         if (_entries.Count == 4 * _maxItems) SortAndTrim();
     }
 
@@ -70,6 +73,7 @@ internal sealed class VectorShortlist(VectorQuery query, VectorScorer scorer, Ne
         VectorLayout.FiltersOf(term, filters.Length).CopyTo(filters);
         if (item is null || !IndexedValue.Has(item, term)) return false;
         if (readVector?.Invoke(item, query.Exact!, _vector, filters) != true) return false;
+        if (entry.Cached is { } cached) ReadVectors.Add((cached, [.. _vector]));
 
         // A term that has matched has raised the bar for others, so it must remain a candidate.
         if (query.Accepts(term) == FilterResult.Yes || query.Exact!.Filter.Evaluate(filters) != FilterResult.No)
@@ -78,5 +82,5 @@ internal sealed class VectorShortlist(VectorQuery query, VectorScorer scorer, Ne
     }
 
     // As a distance, the bound would be 0 for all near-duplicates, and no longer order them.
-    private readonly record struct Entry(IndexPlace Place, PartitionId Partition, double Low);
+    private readonly record struct Entry(IndexPlace Place, PartitionId Partition, double Low, VectorEntry? Cached);
 }
