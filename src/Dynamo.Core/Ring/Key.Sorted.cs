@@ -9,6 +9,9 @@ public sealed partial class Key
 {
     private const byte Separator = (byte)'/', Escape = (byte)'%';
 
+    [ThreadStatic]
+    private static Key? t_previousSorted;
+
     /// <summary>Whether the key belongs to a <see cref="SortedBucket"/>.</summary>
     public bool IsSorted => SortedBucket.Is(_bucketUtf8);
 
@@ -42,11 +45,18 @@ public sealed partial class Key
         string bucket, ReadOnlySpan<byte> partitionKey, ReadOnlySpan<byte> sortKey, out Key key)
     {
         key = null!;
-        TypedBucket.TrySplit(bucket, out var type, out var untyped);
         var escaped = Escaped(partitionKey);
-        return ValidateSortedParts(escaped.Length, sortKey.Length) ?? Create(
-            type, untyped is [SortedBucket.Mark, ..] ? untyped : SortedBucket.Mark + untyped,
-            [.. escaped, Separator, .. sortKey], out key);
+        if (ValidateSortedParts(escaped.Length, sortKey.Length) is { } invalid) return invalid;
+        byte[] name = [.. escaped, Separator, .. sortKey];
+
+        // Validating and encoding the bucket costs more than the rest of the key.
+        if (t_previousSorted is { } previous && previous.Bucket == bucket)
+            return CreateInValidBucket(previous._bucketUtf8, previous.Bucket, name, out key);
+        TypedBucket.TrySplit(bucket, out var type, out var untyped);
+        if (untyped is not [SortedBucket.Mark, ..]) untyped = SortedBucket.Mark + untyped;
+        var error = Create(type, untyped, name, out key);
+        t_previousSorted = key;
+        return error;
     }
 
     /// <summary>Returns the key of a transaction record, which clients cannot create.</summary>
