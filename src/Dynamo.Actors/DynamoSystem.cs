@@ -122,7 +122,11 @@ public sealed partial class DynamoSystem
     public BackupMark MarkBackup() => BackupMark.Of(View, Founding, _wiring.Clock.Now);
 
     /// <summary>Sets the HTTP URL that this node advertises to its peers.</summary>
-    public void AnnounceHttp(string url) => _wiring.State.HttpUrl = url;
+    public void AnnounceHttp(string url)
+    {
+        _wiring.State.HttpUrl = url;
+        _wiring.Actors.Peers.Tell(new HttpUrlChanged(), ActorRefs.NoSender);
+    }
 
     /// <summary>Sets the check for remote clients' changes of bucket types and properties.</summary>
     internal void AuthorizeWith(

@@ -142,6 +142,9 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
             case ClusterIdentityChanged identity:
                 _identity = identity;
                 break;
+            case HttpUrlChanged:
+                _connections.OnHttpUrlChanged(_wiring.Clock.Now, _peerEffects);
+                break;
             case SelfCheck:
                 _wiring.Actors.Ring.Tell(message);
                 break;

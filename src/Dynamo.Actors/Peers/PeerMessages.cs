@@ -24,6 +24,9 @@ internal sealed record HelloRejected(NodeId Node) : INoSerializationVerification
 /// <summary>The values that this node sends in its <see cref="PeerHello"/> from now on.</summary>
 internal sealed record ClusterIdentityChanged(string Process, string AkkaCluster) : INoSerializationVerificationNeeded;
 
+/// <summary>A change of <see cref="NodeState.HttpUrl"/>.</summary>
+internal sealed record HttpUrlChanged : INoSerializationVerificationNeeded;
+
 /// <summary>A change in whether the members reject this node.</summary>
 /// <param name="Rejection">The reason, or null once the node is accepted again.</param>
 internal sealed record AcceptanceChanged(string? Rejection) : INoSerializationVerificationNeeded;

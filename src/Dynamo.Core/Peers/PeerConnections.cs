@@ -93,6 +93,13 @@ internal sealed class PeerConnections(
         if (hasBecomeQuiet) effects.AddRange(_peers.Values.Select(static peer => new Disconnect(peer.Address)));
     }
 
+    /// <summary>Sends hellos at once, because commands cannot reach this node until its peers have its URL.</summary>
+    public void OnHttpUrlChanged(Instant now, List<PeerEffect> effects)
+    {
+        if (HasDiverged || IsQuiet) return;
+        foreach (var peer in _peers.Values) effects.Add(HelloFor(peer, wantsReply: false, now));
+    }
+
     /// <summary>Checks the header of a frame or hello. Returns the sender, or null to drop the input.</summary>
     public PeerState? OnHeader(in PeerFrameHeader header, bool isHello, Instant now, List<PeerEffect> effects)
     {

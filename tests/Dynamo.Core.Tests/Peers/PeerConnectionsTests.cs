@@ -37,6 +37,21 @@ public sealed class PeerConnectionsTests
     }
 
     [Fact]
+    public void A_new_HTTP_URL_is_announced_at_once_unless_the_node_has_diverged()
+    {
+        Receive(B, "b:1");
+        _effects.Clear();
+        _peers.OnHttpUrlChanged(_now, _effects);
+        Assert.Contains(new SendHello("b:1", WantsReply: false, HearsYou: true), _effects);
+        Assert.Contains(_effects, static effect => effect is SendHello { Address: "c:1" });
+
+        _effects.Clear();
+        _peers.HasDiverged = true;
+        _peers.OnHttpUrlChanged(_now, _effects);
+        Expect();
+    }
+
+    [Fact]
     public void The_first_hello_for_a_new_member_ends_its_earlier_rejection()
     {
         var joiner = new HandshakeTracker(D);
