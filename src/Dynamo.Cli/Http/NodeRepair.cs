@@ -11,7 +11,7 @@ internal sealed class NodeRepair(MemberResponse member, MemberConnector members)
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
 
     // A large node is polled for hours, so a single failed poll must not end the wait.
-    private static readonly TransientRetry Retry = new(TimeSpan.FromSeconds(3));
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(3);
 
     // The time for which the number of corrupt rows may stand still.
     private static readonly TimeSpan RowRepairTimeout = TimeSpan.FromSeconds(15);
@@ -105,7 +105,8 @@ internal sealed class NodeRepair(MemberResponse member, MemberConnector members)
     private async Task Poll(NodeClient node, CancellationToken cancel)
     {
         await Task.Delay(PollInterval, node.Time, cancel);
-        Update(await Retry.Try(attempt => node.Json<RepairStatusResponse>("/admin/repair", attempt), cancel));
+        var retry = new TransientRetry(MaxBackoff) { Time = node.Time };
+        Update(await retry.Try(attempt => node.Json<RepairStatusResponse>("/admin/repair", attempt), cancel));
     }
 
     private async Task Begin(NodeClient node, CancellationToken cancel) =>

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Dynamo.DynamoDb;
 using Dynamo.Telemetry;
@@ -35,16 +34,16 @@ internal sealed class ReplicaClient(NodeClient node)
     /// <summary>Waits until the peers of some tables have every earlier write, or until the timeout.</summary>
     public async Task<TableBarrier[]> Wait(string[] tables, TimeSpan timeout, CancellationToken cancel)
     {
-        var (results, clock) = (new TableBarrier[tables.Length], Stopwatch.StartNew());
+        var (results, began) = (new TableBarrier[tables.Length], node.Time.GetTimestamp());
         var options = new ParallelOptions { MaxDegreeOfParallelism = ParallelTables, CancellationToken = cancel };
         await Parallel.ForAsync(0, tables.Length, options, async (i, token) =>
-            results[i] = await Wait(tables[i], () => clock.Elapsed >= timeout, token));
+            results[i] = await Wait(tables[i], () => node.Time.GetElapsedTime(began) >= timeout, token));
         return results;
     }
 
     private async Task<TableBarrier> Wait(string table, Func<bool> isLate, CancellationToken cancel)
     {
-        for (ReplicaBarrier? barrier = null; ; await Task.Delay(PollInterval, cancel))
+        for (ReplicaBarrier? barrier = null; ; await Task.Delay(PollInterval, node.Time, cancel))
         {
             try
             {

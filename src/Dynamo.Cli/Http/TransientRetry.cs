@@ -7,6 +7,9 @@ internal sealed class TransientRetry(TimeSpan maxBackoff, TimeSpan? attemptTimeo
 {
     private static readonly TimeSpan InitialDelay = TimeSpan.FromMilliseconds(100), MaxDelay = TimeSpan.FromSeconds(5), DefaultAttemptTimeout = TimeSpan.FromMinutes(2);
 
+    /// <summary>The clock of the backoff. An attempt's timeout is always in real time.</summary>
+    public TimeProvider Time { get; init; } = TimeProvider.System;
+
     /// <summary>Returns the result of the first successful attempt.</summary>
     /// <exception cref="CommandFailure">The error is permanent, or every attempt failed.</exception>
     public async Task<T> Try<T>(Func<CancellationToken, Task<T>> work, CancellationToken cancel)
@@ -29,7 +32,7 @@ internal sealed class TransientRetry(TimeSpan maxBackoff, TimeSpan? attemptTimeo
                 if (waited >= maxBackoff) throw new CommandFailure(ExitCode.Unreachable, $"The response was interrupted on every attempt: {fault.Message}");
             }
 
-            await Task.Delay(wait, cancel);
+            await Task.Delay(wait, Time, cancel);
         }
     }
 }

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using System.Diagnostics;
 using System.Globalization;
 using Dynamo.Cli.Http;
 using Dynamo.Core;
@@ -174,7 +173,7 @@ internal sealed partial class OffsiteCommand(Session session)
         session.Bind(command, async (parse, node, cancel) =>
         {
             var begun = await node.Tables.Offsite<OffsiteSummary>("CheckOffsite", cancel);
-            var clock = Stopwatch.StartNew();
+            var began = node.Time.GetTimestamp();
             while (true)
             {
                 var status = await node.Tables.Offsite<OffsiteSummary>("DescribeOffsite", cancel);
@@ -182,13 +181,13 @@ internal sealed partial class OffsiteCommand(Session session)
                     throw new CommandFailure(
                         ExitCode.Failure, "The backups were stopped or restarted. Check with 'dynamo offsite'.");
                 if (status.Covers(begun)) return Print(parse, status, status.Lines);
-                if (clock.Elapsed.TotalSeconds >= parse.GetValue(timeout))
+                if (node.Time.GetElapsedTime(began).TotalSeconds >= parse.GetValue(timeout))
                 {
                     Print(parse, status, [.. status.Lines, status.Problem]);
                     throw new CommandFailure(ExitCode.Failure, "Timed out: recent writes are NOT protected yet.");
                 }
 
-                await Task.Delay(PollEvery, cancel);
+                await Task.Delay(PollEvery, node.Time, cancel);
             }
         });
         return command;
@@ -278,7 +277,7 @@ internal sealed partial class OffsiteCommand(Session session)
     {
         while (!state.HasEnded())
         {
-            await Task.Delay(PollEvery, cancel);
+            await Task.Delay(PollEvery, node.Time, cancel);
             var next = await node.Tables.Offsite<OffsiteRestoreState>("DescribeOffsiteRestore", cancel);
             if (next?.Request.Id != state.Request.Id)
                 throw new CommandFailure(ExitCode.Failure, "The result is unknown, because another restore has begun.");
