@@ -9,7 +9,9 @@ import { TablePage } from "./table-page.js";
 
 const FIRST_ROWS = 100;
 // A listing reads every table's statistics. The next waits this many times as long as the last one took.
+// The wait is limited, because a listing is also slow while a node fails, when the view must stay current.
 const REST_FACTOR = 10;
+const MAX_REST_MS = 10000;
 const list = { tables: null, deleted: [], showsAll: false, isFetching: false, dueAt: 0 };
 let page = null;
 
@@ -51,8 +53,9 @@ async function fetchList() {
     show($("tables-health"), healthCards(listing));
     page?.setListing(listing);
     drawList();
+    const rest = Math.min(REST_FACTOR * (performance.now() - startedAt), MAX_REST_MS);
     // The user may have created or deleted a table meanwhile, which makes the next listing due at once.
-    list.dueAt = Math.min(list.dueAt, performance.now() + REST_FACTOR * (performance.now() - startedAt));
+    list.dueAt = Math.min(list.dueAt, performance.now() + rest);
   } catch (error) {
     list.tables = null;
     show($("tables-health"));

@@ -44,6 +44,30 @@ public sealed class TablesTests(ConsoleFixture fixture) : BrowserTest(fixture)
     }
 
     [BrowserFact]
+    public async Task One_slow_listing_does_not_freeze_the_list()
+    {
+        await using var cluster = new TableCluster();
+        await cluster.InitializeAsync();
+        await cluster.Create("orders");
+        await using var page = await OpenIsolated();
+        await page.Page.Clock.InstallAsync();
+        await page.Page.RouteAsync("**/admin/tables", Delay, new() { Times = 1 });
+        await page.Go(cluster.Node.Url, "tables");
+        await Expect(page["tables"]).ToContainTextAsync("orders");
+
+        await cluster.Create("carts");
+        await page.Page.Clock.FastForwardAsync(10_000);
+
+        await Expect(page["tables"]).ToContainTextAsync("carts");
+
+        async Task Delay(IRoute route)
+        {
+            await page.Page.Clock.FastForwardAsync(8_000);
+            await route.ContinueAsync();
+        }
+    }
+
+    [BrowserFact]
     public async Task Outages_tasks_and_the_kinds_of_indexes_are_shown()
     {
         await using var cluster = await World.Start();
