@@ -18,12 +18,29 @@ internal readonly record struct ConnectionState(int? BytesPerSecond)
     };
 
     // Delays each inbound message by its transmission time, so that messages arrive one at a time as on a real network.
-    // Akka's own token bucket would let bursts through.
-    private sealed class Throttled(int bytesPerSecond) : ThrottleMode
+    // Akka's own token bucket would let a message of any size through at once.
+    private sealed class Throttled(int bytesPerSecond, TimeSpan lastArrival = default) : ThrottleMode
     {
-        public override (ThrottleMode, bool) TryConsumeTokens(long nanoTimeOfSend, int tokens) => (this, false);
+        // Akka waits for a timer before each delayed message, and a node's timer ticks every 50 ms. Messages may use
+        // this much of the past as transmission time, or the connection would carry only one message per tick.
+        private static readonly TimeSpan MaxCatchUp = TimeSpan.FromMilliseconds(100);
+
+        // Akka calls this twice per message. On receipt, false makes it queue the message and discard the new mode. On
+        // delivery, it ignores the flag and keeps the new mode.
+        public override (ThrottleMode, bool) TryConsumeTokens(long nanoTimeOfSend, int tokens) => (
+            new Throttled(bytesPerSecond, WithinCatchUp(lastArrival + TimeToSend(tokens), nanoTimeOfSend)), false);
 
         public override TimeSpan TimeToAvailable(long currentNanoTime, int tokens) =>
-            TimeSpan.FromSeconds((double)tokens / bytesPerSecond);
+            WithinCatchUp(lastArrival, currentNanoTime) + TimeToSend(tokens) - FromNanoseconds(currentNanoTime);
+
+        private static TimeSpan WithinCatchUp(TimeSpan time, long nanoTime)
+        {
+            var earliest = FromNanoseconds(nanoTime) - MaxCatchUp;
+            return time > earliest ? time : earliest;
+        }
+
+        private static TimeSpan FromNanoseconds(long time) => new(time / TimeSpan.NanosecondsPerTick);
+
+        private TimeSpan TimeToSend(int bytes) => TimeSpan.FromSeconds((double)bytes / bytesPerSecond);
     }
 }

@@ -257,7 +257,8 @@ public abstract class PartitionSpec<TConfig> : MultiNodeSpec
     /// <param name="right">The other.</param>
     /// <param name="bytesPerSecond">
     /// The bandwidth of each connection, at least 1; excess traffic is queued. An idle node sends each peer a few
-    /// kilobytes per second, so below that the queue grows without bound.
+    /// kilobytes per second, so below that the queue grows without bound. After a pause, up to 0.2 s of traffic may
+    /// arrive early.
     /// </param>
     protected void Slow(RoleName[] left, RoleName[] right, int bytesPerSecond)
     {

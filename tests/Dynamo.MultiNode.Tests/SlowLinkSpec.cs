@@ -12,7 +12,7 @@ namespace Dynamo.MultiNode.Tests;
 /// </remarks>
 public sealed class SlowLinkSpec : PartitionSpec<SlowLinkSpec.ThreeNodes>
 {
-    private const int Keys = 6;
+    private const int Keys = 6, SmallValues = 400;
 
     // A value takes a quarter of a second, far longer than a request between the fast two.
     private const int BytesPerSecond = 64 << 10;
@@ -45,13 +45,23 @@ public sealed class SlowLinkSpec : PartitionSpec<SlowLinkSpec.ThreeNodes>
             Fast[0]);
         Barrier("written-by-two");
 
+        // The limit is on bytes, not on messages: many small values delay the next request by a second or two.
+        RunOn(
+            () =>
+            {
+                for (var i = 0; i < SmallValues; i++) Put(Key.Of("small", $"k{i}"), "x", options: W(2));
+                Assert.IsType<Found>(Get(KeyOf(0), R(3)));
+            },
+            Fast[0]);
+        Barrier("small-values");
+
         // With w=3, a put is acknowledged only after the slow replica has made it durable.
         RunOn(() => Put(KeyOf(Keys), "by all", options: W(3)), Fast[1]);
         Barrier("written-by-all");
         RunOn(() => Assert.Equal(["by all"], Texts(OwnSiblings(KeyOf(Keys)))), Far);
         RunOn(() => Put(KeyOf(Keys + 1), "from afar", options: W(3)), Far);
         Barrier("written-from-afar");
-        Assert.Equal(["from afar"], Texts(Get(KeyOf(Keys + 1), R(3))));
+        Assert.Equal(["from afar"], Texts(Assert.IsType<Found>(Get(KeyOf(Keys + 1), R(3)))));
         AwaitReachable([.. Nodes]);
         AwaitNoHints();
         for (var i = 0; i < Keys; i++) AwaitInOwnStore(KeyOf(i), Large);
