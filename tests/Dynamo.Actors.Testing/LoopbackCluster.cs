@@ -76,6 +76,11 @@ public sealed class LoopbackCluster : IAsyncDisposable
     {
         await Task.WhenAll(Enumerable.Range(1, Founding.Members.Length).Select(Start));
         await UntilRunningNodesAreConnected();
+
+        // Without a protocol level, a node rejects most features, and its health check fails.
+        await Eventually(
+            "every node has stored the agreed protocol level",
+            () => Settings.FormatLevel == 0 || _nodes.Values.All(static node => node.View.FormatLevel > 0));
     }
 
     /// <summary>Supplies the nodes' stores in place of memory engines. The caller disposes them.</summary>

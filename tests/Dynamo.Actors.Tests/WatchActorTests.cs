@@ -13,8 +13,6 @@ public sealed class WatchActorTests
     {
         await using var cluster = LoopbackCluster.Of(2);
         await cluster.StartAll();
-        await Eventually(
-            "the protocol level is agreed", () => cluster[1].View.FormatLevel >= WatchRequest.Level);
         Assert.Equal("", await cluster[1].SetProperties("b", new BucketProperties { Watch = true }));
         await Eventually("both nodes have the property", () => cluster[2].View.PropertiesOf("b").Watch);
         var request = new WatchRequest("b", default, "", WatchRequest.DefaultWait);
