@@ -24,6 +24,7 @@ ARG PUBLISH="--arch $TARGETARCH --no-self-contained -p:PublishReadyToRun=true -p
 RUN dotnet publish src/Dynamo.Node -c Release -o /app $PUBLISH \
   && dotnet publish src/Dynamo.Cli -c Release -o /app $PUBLISH \
   && sh src/Dynamo.Node/Native/publish /app "linux-$(echo "$TARGETARCH" | sed s/amd64/x64/)" \
+  && bash build.sh notices /app \
   && mkdir -p /volume/dynamo
 
 # This stage runs no command, so a cross-build needs no emulator.

@@ -19,6 +19,17 @@ internal static class Notices
 
     public static bool IsManifest(string path) => path.EndsWith(".deps.json", StringComparison.Ordinal);
 
+    /// <summary>Adds our licence and the notices to published programs, and returns the notices' path.</summary>
+    public static string AddTo(string programs)
+    {
+        var manifests = Directory.GetFiles(programs).Where(IsManifest).Select(File.ReadAllText).ToList();
+        if (manifests.Count == 0) throw new InvalidDataException($"{programs} has no published program.");
+        File.Copy(Repository.At("LICENSE"), Path.Combine(programs, "LICENSE"), overwrite: true);
+        var path = Path.Combine(programs, FileName);
+        File.WriteAllBytes(path, Of(manifests.Select(static json => JsonNode.Parse(json)!)));
+        return path;
+    }
+
     /// <summary>Returns the notices for the contents of <c>deps.json</c> files.</summary>
     public static byte[] Of(IEnumerable<JsonNode> manifests)
     {

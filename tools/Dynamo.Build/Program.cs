@@ -5,7 +5,7 @@ const string Usage = """
       ./build.sh test [--quick | --long | --all | --native] [--filter EXPRESSION [--repeat TIMES]]
           Builds everything and runs the tests of every feature, except for those in tests/long-tests.txt.
           --all adds the analyzers and the long tests: packaging, upgrades, planted bugs and large batches of seeds.
-          --long runs only what --all adds, without the nightly search for planted bugs.
+          --long runs only what --all adds, without the nightly searches for seeds.
           --quick leaves out slow tests too, such as those that start node processes or a browser.
           --native compiles the native node and runs the tests of node processes on it. It needs Linux and gcc.
           EXPRESSION is dotnet test's own, such as FullyQualifiedName~Ring. By default it also selects long tests.
@@ -38,6 +38,8 @@ const string Usage = """
           Writes the packages, the archives for the given runtimes (by default four), the Helm chart, a bill of
           materials and SHA256SUMS to artifacts/release, and tries each file that can run here. It needs Helm and curl.
           On Linux, the native node must pass test --native.
+      ./build.sh notices DIRECTORY
+          Adds the licence and the third-party notices to published programs. The image's build uses it.
       ./build.sh docs
           Builds the manual and the API reference as a site with search, in artifacts/docs/site. Broken links fail it.
 
@@ -71,6 +73,11 @@ switch (verb)
         return TarballVerb.Run(args[1..]);
     case "release":
         return ReleaseVerb.Run(args[1..]);
+    case "notices" when args.Length != 2:
+        Console.Error.WriteLine("The notices command takes the directory of published programs.");
+        return 2;
+    case "notices":
+        return Steps.Run(() => Notices.AddTo(args[1]));
     case "docs" when args.Length > 1:
         Console.Error.WriteLine("The docs command takes no arguments.");
         return 2;
