@@ -27,7 +27,7 @@ jobs:
           name: explore-log
           path: explore.log
 
-  planted-bugs:
+  seed-searches:
     runs-on: ubuntu-latest
     timeout-minutes: 180
     steps:

@@ -7,7 +7,7 @@ namespace Dynamo.Simulation.Tests;
 public class ConsistentProfileTests
 {
     [Fact]
-    public void Runs_contain_contention_unknown_outcomes_expiry_reconfigurations_and_accepted_losses()
+    public void Runs_contain_contention_unknown_outcomes_expiry_and_reconfigurations()
     {
         var reports = Enumerable.Range(1, 15).Select(static seed => Runs.Of(FaultProfile.Consistent, (ulong)seed)).ToList();
         Assert.All(reports, Runs.AssertClean);
@@ -18,7 +18,12 @@ public class ConsistentProfileTests
         Assert.InRange(runs.Count(static run => run.History.Any(static o => o.Ttl > 0)), 3, 15);
         Assert.InRange(runs.Count(static run => run.HighestEpoch > 1), 8, 15);
         Assert.InRange(runs.Count(static run => run.Damaged > 0), 5, 15);
+    }
 
+    [Fact]
+    [Trait("Schedule", "Nightly")]
+    public void Some_runs_accept_losses_replace_disks_roll_back_and_heal()
+    {
         var moreRuns = Runs.Clean(FaultProfile.Consistent).Select(static report => report.Consistent!);
         Assert.Contains(moreRuns, static run => run.LossAccepted);
         Assert.Contains(moreRuns, static run => run.DisksReplaced >= 2);

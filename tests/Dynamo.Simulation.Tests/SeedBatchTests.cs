@@ -2,6 +2,7 @@ namespace Dynamo.Simulation.Tests;
 
 /// <summary>Runs larger batches of fixed seeds. <see cref="Explorer"/> runs random ones.</summary>
 [Trait("Speed", "Slow")]
+[Trait("Schedule", "Nightly")]
 public class SeedBatchTests
 {
     [Theory]

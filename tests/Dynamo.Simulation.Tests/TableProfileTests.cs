@@ -5,6 +5,7 @@ namespace Dynamo.Simulation.Tests;
 public class TableProfileTests
 {
     [Fact]
+    [Trait("Schedule", "Nightly")]
     public void Runs_contain_every_outage_and_every_kind_of_restore()
     {
         HashSet<string> missing =

@@ -10,6 +10,7 @@ public class TransactionProfileTests
     private const int Seeds = 15;
 
     [Fact]
+    [Trait("Schedule", "Nightly")]
     public void Coordinators_are_killed_at_every_step_and_leave_work_for_recovery()
     {
         var runs = CleanRuns();
@@ -21,14 +22,17 @@ public class TransactionProfileTests
     }
 
     [Fact]
-    public void Runs_contain_reconfigurations_destroyed_state_and_accepted_losses()
+    public void Runs_contain_reconfigurations_and_destroyed_state()
     {
         var runs = CleanRuns();
 
         Assert.InRange(runs.Count(static run => run.HighestEpoch > 1), 5, Seeds);
         Assert.InRange(runs.Count(static run => run.Damaged > 0), 5, Seeds);
-        Assert.Contains(MoreRuns(), static run => run.LossAccepted);
     }
+
+    [Fact]
+    [Trait("Schedule", "Nightly")]
+    public void Some_run_accepts_a_loss() => Assert.Contains(MoreRuns(), static run => run.LossAccepted);
 
     [Fact]
     public void Runs_contain_transfers_write_skew_unknown_outcomes_and_concurrent_reads()

@@ -87,7 +87,7 @@ internal sealed record TestOptions(string? Filter, TestScope Scope)
         if (Scope == TestScope.Long && !longTests.HasAllOf(project))
             terms.Add($"({string.Join('|', names.Select(static name => $"FullyQualifiedName~.{name}"))})");
 
-        // After a change to the protocol, the search for a planted bug's seed can take thousands of runs.
+        // After a change to the protocol, the search for a seed with a certain outcome can take thousands of runs.
         if (Scope == TestScope.Long) terms.Add("Schedule!=Nightly");
         return terms.Count == 0 ? null : string.Join('&', terms);
     }
