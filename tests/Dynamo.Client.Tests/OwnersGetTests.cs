@@ -11,6 +11,9 @@ namespace Dynamo.Client.Tests;
 [Trait("Speed", "Slow")]
 public sealed class OwnersGetTests : IAsyncLifetime
 {
+    // If an owner lags behind a put, the owners disagree and a node coordinates the next get.
+    private static readonly PutOptions AllOwners = new() { W = QuorumSize.All, PW = QuorumSize.All };
+
     private readonly ThreeNodes _nodes = new();
 
     public Task InitializeAsync() => _nodes.InitializeAsync();
@@ -22,28 +25,23 @@ public sealed class OwnersGetTests : IAsyncLifetime
     {
         await using var client = await Client();
         var before = Coordinated();
-        Assert.IsType<NotFound>((await client.Get("b", "k")).Outcome);
-        await client.Put("b", "k", "milk"u8.ToArray());
-        await client.Put("b", "k", "bread"u8.ToArray());
-        await WaitUntilIdle();
-        var both = await client.Get("b", "k");
+        Assert.IsType<NotFound>((await GetFromAllOwners(client, "b", "k")).Outcome);
+        await client.Put("b", "k", "milk"u8.ToArray(), options: AllOwners);
+        await client.Put("b", "k", "bread"u8.ToArray(), options: AllOwners);
+        var both = await GetFromAllOwners(client, "b", "k");
         Assert.Equal(["bread", "milk"], both.Siblings.Select(ClientTests.Text).Order());
-        await client.Put("b", "k", "both"u8.ToArray(), both.Context);
-        await WaitUntilIdle();
-        Assert.Equal("both", (await client.Get("b", "k")).Text);
+        await client.Put("b", "k", "both"u8.ToArray(), both.Context, AllOwners);
+        Assert.Equal("both", (await GetFromAllOwners(client, "b", "k")).Text);
 
         // A large value, which one owner returns in full and the others only as a digest.
         var large = new byte[700_000];
         new Random(1).NextBytes(large);
-        await client.Put("b", "large", large);
-        await WaitUntilIdle();
-        Assert.True((await client.Get("b", "large")).Value!.Body.Span.SequenceEqual(large));
+        await client.Put("b", "large", large, options: AllOwners);
+        Assert.True((await GetFromAllOwners(client, "b", "large")).Value!.Body.Span.SequenceEqual(large));
 
-        await client.Increment("counters", "k", 5);
-        await WaitUntilIdle();
-        Assert.Equal(5, (await client.Get("counters", "k")).Count);
+        await client.Increment("counters", "k", 5, AllOwners);
+        Assert.Equal(5, (await GetFromAllOwners(client, "counters", "k")).Count);
         Assert.Equal(before, Coordinated());
-        Assert.True(Enumerable.Range(1, 3).All(i => OwnerGets(_nodes.Cluster[i]) >= 5));
 
         // A node coordinates a get that opts out, whether it is a method call or an actor command.
         await client.Get("b", "large", coordinate: false);
@@ -65,11 +63,10 @@ public sealed class OwnersGetTests : IAsyncLifetime
         var before = Coordinated();
         for (var i = 0; i < 20; i++)
         {
-            await client.Put("lww", $"k{i}", "early"u8.ToArray());
-            await client.Put("lww", $"k{i}", "late"u8.ToArray());
+            await client.Put("lww", $"k{i}", "early"u8.ToArray(), options: AllOwners);
+            await client.Put("lww", $"k{i}", "late"u8.ToArray(), options: AllOwners);
         }
 
-        await WaitUntilIdle();
         for (var i = 0; i < 20; i++) Assert.Equal("late", (await client.Get("lww", $"k{i}")).Text);
         Assert.Equal(before, Coordinated());
     }
@@ -102,8 +99,8 @@ public sealed class OwnersGetTests : IAsyncLifetime
     {
         await using var client = await Client(TimeSpan.FromSeconds(1));
         var keys = Enumerable.Range(0, 60).Select(static i => $"k{i}").ToList();
-        foreach (var key in keys) Assert.True((await client.Put("b", key, "value"u8.ToArray())).IsSuccess);
-        await WaitUntilIdle();
+        foreach (var key in keys)
+            Assert.True((await client.Put("b", key, "value"u8.ToArray(), options: AllOwners)).IsSuccess);
         var kill = _nodes.Cluster.Kill(2);
         do
         {
@@ -182,21 +179,31 @@ public sealed class OwnersGetTests : IAsyncLifetime
             Contacts = [_nodes.Contact(1), _nodes.Contact(2), _nodes.Contact(3)], CoordinateGets = true,
             NodeTimeout = nodeTimeout ?? TimeSpan.FromSeconds(20), RingRefresh = TimeSpan.FromSeconds(1),
         });
-        // The first get goes to a node, and to a second one if the first is slow to connect. Later gets do not.
+        // Nodes coordinate the gets until the client is connected to every owner.
         long before;
         do
         {
             before = Coordinated();
             Assert.True((await client.Get("b", "no such key")).IsSuccess);
-            await WaitUntilIdle();
         }
         while (Coordinated() != before);
+
+        // Only the last of them went to the owners.
+        await Eventually(() => OwnerGets().All(static count => count > 0));
         return client;
     }
 
-    // Two owners acknowledge a put. Wait for the third, so that all replicas agree.
-    private Task WaitUntilIdle() => Eventually(
-        "no node has a request in flight", () => Enumerable.Range(1, 3).All(i => _nodes.Cluster[i].RequestsInFlight == 0));
+    // A get returns after two responses. If the next put overtakes it at the third owner, that owner seems stale, and
+    // the client asks a node to repair it.
+    private async Task<ReadAnswer> GetFromAllOwners(DynamoClient client, string bucket, string key)
+    {
+        var before = OwnerGets();
+        var read = await client.Get(bucket, key);
+        await Eventually("all owners have responded", () => OwnerGets().Zip(before, static (x, y) => x - y).Min() > 0);
+        return read;
+    }
+
+    private long[] OwnerGets() => [.. Enumerable.Range(1, 3).Select(i => OwnerGets(_nodes.Cluster[i]))];
 
     private long Coordinated() => Enumerable.Range(1, 3).Sum(i => _nodes.Cluster[i].Counters()[CounterNames.NodeGets]);
 
