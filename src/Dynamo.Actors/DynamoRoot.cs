@@ -1,6 +1,7 @@
 using System.Linq.Expressions;
 using Akka.Actor;
 using Akka.Cluster.Tools.Client;
+using Akka.Dispatch.SysMsg;
 using Dynamo.Client;
 using Dynamo.Telemetry;
 
@@ -85,6 +86,7 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
     protected override void PostStop()
     {
         _wiring.Watches.Seal();
+        (Context.System.Serialization.FindSerializerForType(typeof(Watch)) as DeathWatchSerializer)?.NotifyWatchers();
         _wiring.Log(
             EventLevel.Info, EventNames.NodeStopped, "dynamo.node", $"{_wiring.Self} has stopped.",
             ("in_order", !NodeFailure.Of(Context.System).IsCompleted));

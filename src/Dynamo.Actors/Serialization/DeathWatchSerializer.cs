@@ -48,6 +48,22 @@ internal sealed class DeathWatchSerializer(ExtendedActorSystem system) : Seriali
         };
     }
 
+    /// <summary>Notifies the watchers of the public actor, which must have stopped.</summary>
+    /// <remarks>
+    /// Akka notifies an actor's parent before its watchers, so remoting may have stopped before Akka notifies them.
+    /// A watcher ignores the second notification.
+    /// </remarks>
+    public void NotifyWatchers()
+    {
+        lock (_watches)
+        {
+            foreach (var (watchee, watcher) in _watches)
+                watcher.SendSystemMessage(
+                    new DeathWatchNotification(watchee, existenceConfirmed: true, addressTerminated: false));
+            _watches.Clear();
+        }
+    }
+
     // The message is delivered here, because Akka would deliver it to any recipient that its envelope names.
     private Dropped Apply(IInternalActorRef? watchee, IInternalActorRef? watcher, bool isWatch)
     {
