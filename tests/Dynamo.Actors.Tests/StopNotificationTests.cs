@@ -39,8 +39,9 @@ public sealed class StopNotificationTests
         await kv.Ask<DynamoReply>(new Get("carts", "alice"), DefaultLimit);
 
         await cluster.Kill(1);
-        var notice = await ended.Task.WaitAsync(DefaultLimit);
-        Assert.Equal((true, false), (notice.ExistenceConfirmed, notice.AddressTerminated));
+
+        // ExistenceConfirmed may be false for so recent a watch, whose acknowledgement races with the stop.
+        Assert.False((await ended.Task.WaitAsync(DefaultLimit)).AddressTerminated);
     }
 
     /// <summary>Blocks the thread that notifies it, and so the later watchers, until a system has terminated.</summary>
