@@ -33,7 +33,7 @@ public sealed class StopNotificationTests
             actor.Receive<Terminated>((notice, _) => ended.SetResult(notice));
         });
 
-        // These follow the watch on its way to the node.
+        // Each request queues behind the watch, so the last response proves that the node has received the watch.
         await watcher.Ask<ActorIdentity>(new Identify(1), DefaultLimit);
         await shop.ActorSelection("/system/remote-watcher").ResolveOne(DefaultLimit);
         await kv.Ask<DynamoReply>(new Get("carts", "alice"), DefaultLimit);
