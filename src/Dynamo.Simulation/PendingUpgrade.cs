@@ -5,15 +5,16 @@ namespace Dynamo.Simulation;
 /// <summary>Finalizes an upgrade at a random time, and checks that the previous release could return until then.</summary>
 internal sealed class PendingUpgrade(Simulator simulator)
 {
-    /// <summary>The protocol level of the previous release.</summary>
-    public const int Level = FormatLevel.Newest - 1;
-
-    // The metadata entries that 0.8.0 maintains, up to the first slash or digit. It would let any other go stale.
-    private static readonly string[] ReleasedEntries =
+    // The metadata entries that releases maintain, up to the first slash or digit. They would let any other go stale.
+    private static readonly (int Level, string[] Names)[] ReleasedEntries =
     [
-        "accepts", "addresses", "backup", "clean-stop", "compared", "discarded", "diverged", "founding", "group",
-        "groups-drained", "handled-discards", "identity", "level", "link-contexts", "marks", "membership", "properties",
-        "reaped", "replica-", "restored-at", "rolled-back-at", "settled", "stay", "unfilled", "voter", "watch",
+        (10, [
+            "accepts", "addresses", "backup", "clean-stop", "compared", "discarded", "diverged", "founding", "group",
+            "groups-drained", "handled-discards", "identity", "level", "link-contexts", "marks", "membership",
+            "properties", "reaped", "replica-", "restored-at", "rolled-back-at", "settled", "stay", "unfilled", "voter",
+            "watch",
+        ]),
+        (11, ["healing", "scrub"]),
     ];
 
     private bool _isRequested;
@@ -21,9 +22,14 @@ internal sealed class PendingUpgrade(Simulator simulator)
     /// <summary>Whether a request has succeeded.</summary>
     public bool IsFinalized { get; private set; }
 
+    private int Level => simulator.Environment.LevelBeforeUpgrade;
+
     /// <summary>Returns whether the previous release maintains a metadata entry.</summary>
-    private static bool IsReleasedEntry(string name) =>
-        ReleasedEntries.Contains(string.Concat(name.TakeWhile(static c => c != '/' && !char.IsAsciiDigit(c))));
+    private bool IsReleasedEntry(string name)
+    {
+        var kind = string.Concat(name.TakeWhile(static c => c != '/' && !char.IsAsciiDigit(c)));
+        return ReleasedEntries.Any(entries => entries.Level <= Level && entries.Names.Contains(kind));
+    }
 
     /// <summary>Schedules requests, the first of them within <paramref name="limit"/>, until one succeeds.</summary>
     public void Schedule(TimeSpan limit, Prng random) => simulator.After(
@@ -52,7 +58,7 @@ internal sealed class PendingUpgrade(Simulator simulator)
         {
             Effect.Send { Message: var message } when message.Describe().Level > Level => message.GetType().Name,
             Effect.Write write => write.Changes.OfType<StoreChange.PutCell>()
-                .Select(static entry => entry.Name).FirstOrDefault(static name => !IsReleasedEntry(name)),
+                .Select(static entry => entry.Name).FirstOrDefault(name => !IsReleasedEntry(name)),
             _ => null,
         };
         var rings = node.Machine!.Membership.State;

@@ -109,6 +109,9 @@ public sealed record SimulationEnvironment
     /// <summary>The latest time of the first request to finalize an upgrade, or null if none is pending.</summary>
     internal TimeSpan? FinalizesWithin { get; init; }
 
+    /// <summary>The protocol level at which a run with a pending upgrade starts.</summary>
+    internal int LevelBeforeUpgrade { get; init; } = FormatLevel.LastAutomatic;
+
     /// <summary>The number of write-once keys and set elements that clients query; 0 in most runs.</summary>
     public int Staying { get; init; }
 
@@ -498,7 +501,7 @@ public sealed record SimulationEnvironment
         if (ConsistentNVal > 0)
             yield return $"consistent keys with n_val {ConsistentNVal}{(LosesMajority ? "; a majority is lost at the end" : "")}";
         if (FinalizesWithin is { } limit)
-            yield return $"starts at protocol level {PendingUpgrade.Level}; finalization begins within {Ms(limit)}";
+            yield return $"starts at protocol level {LevelBeforeUpgrade}; finalization begins within {Ms(limit)}";
         if (Indexed > 0) yield return $"{Indexed} keys with index fields";
         if (Staying > 0) yield return $"{Staying} write-once keys and elements";
         if (LongestPause > TimeSpan.Zero) yield return $"nodes pause for up to {Ms(LongestPause)}";

@@ -118,10 +118,11 @@ internal sealed partial class Simulator
             Upgrade.Schedule(limit, new Prng(_entropy.Next()));
         }
 
+        var level = Upgrade is null ? Settings.FormatLevel : Environment.LevelBeforeUpgrade;
         foreach (var node in _nodes)
         {
             // All nodes of a new cluster run the same version, so the protocol level needs no negotiation.
-            node.Disk.Initialize([Membership.Begun(Upgrade is null ? Settings.FormatLevel : PendingUpgrade.Level)]);
+            node.Disk.Initialize([Membership.Begun(level)]);
             Start(node);
         }
 

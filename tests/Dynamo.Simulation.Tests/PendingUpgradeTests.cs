@@ -3,11 +3,13 @@ namespace Dynamo.Simulation.Tests;
 public class PendingUpgradeTests
 {
     [Theory]
-    [InlineData("tables")]
-    [InlineData("offsite")]
-    public void A_run_that_stays_pending_uses_nothing_that_the_previous_release_lacks(string profile)
+    [InlineData("tables", FormatLevel.Newest - 1)]
+    [InlineData("offsite", FormatLevel.Newest - 1)]
+    [InlineData("tables", FormatLevel.LastAutomatic)]
+    [InlineData("offsite", FormatLevel.LastAutomatic)]
+    public void A_run_that_stays_pending_uses_nothing_that_the_previous_release_lacks(string profile, int level)
     {
-        var report = Simulations.Run(Pending(profile, TimeSpan.FromMinutes(35)));
+        var report = Simulations.Run(Pending(profile, TimeSpan.FromMinutes(35)) with { LevelBeforeUpgrade = level });
         Assert.Empty(report.Findings);
     }
 

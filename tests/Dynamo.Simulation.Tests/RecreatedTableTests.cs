@@ -26,7 +26,7 @@ public class RecreatedTableTests
 
     [Fact]
     public void Only_the_catalog_waits_for_the_upgrade_to_be_finalized() => Run(
-        Of(3, 8) with { Settings = NodeSettings.Standard with { FormatLevel = PendingUpgrade.Level } }, async t =>
+        Of(3, 8) with { Settings = NodeSettings.Standard with { FormatLevel = FormatLevel.LastAutomatic } }, async t =>
         {
             await LoseAndReturnVolume(t, isRecreated: true);
 

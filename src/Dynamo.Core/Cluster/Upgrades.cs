@@ -6,9 +6,6 @@ internal static class Upgrades
     /// <summary>The remedy for a feature that waits for finalization.</summary>
     public const string Advice = "Once every member runs the new version, run 'dynamo upgrade finalize --confirm'.";
 
-    private const string PreviousRelease = "0.8.0";
-    private const int PreviousLevel = 10;
-
     private static readonly (int Level, string Name)[] Features =
     [
         (11, "Sequence numbers that are unique across the shards of new streams"),
@@ -28,8 +25,13 @@ internal static class Upgrades
     /// <summary>Returns whether only a finalization can raise the given level to this release's.</summary>
     public static bool IsPending(int active) => active is >= FormatLevel.LastAutomatic and < FormatLevel.Newest;
 
-    /// <summary>Returns the release to which a node can return, or null. Level 0 may mean that it is unknown.</summary>
-    public static string? RollbackTarget(int active) => active is > 0 and <= PreviousLevel ? PreviousRelease : null;
+    /// <summary>Returns the oldest release to which a node can return, or null. Level 0 may mean "unknown".</summary>
+    public static string? RollbackTarget(int active) => active switch
+    {
+        > 0 and <= 10 => "0.8.0",
+        11 => "0.9.0",
+        _ => null,
+    };
 
     public static IEnumerable<string> WaitingFeatures(int active) =>
         Features.Where(feature => feature.Level > active).Select(static feature => feature.Name);

@@ -13,8 +13,9 @@ internal static class UpgradeEndpoint
             return;
         }
 
+        // A script that was written for an earlier release names that release's level.
         if (!int.TryParse(ctx.Target.Query("level"), NumberStyles.None, CultureInfo.InvariantCulture, out var level)
-            || level < FormatLevel.Newest)
+            || level <= FormatLevel.LastAutomatic)
         {
             await HttpResponses.Text(ctx, 400, $"Specify the protocol level to activate: ?level={FormatLevel.Newest}.")
                 .ConfigureAwait(false);
@@ -24,7 +25,7 @@ internal static class UpgradeEndpoint
         var outcome = await ctx.Node.Execute(new FinalizeRequest(level)).ConfigureAwait(false);
         var response = outcome switch
         {
-            Finalized => WriteStatus(ctx, level),
+            Finalized => WriteStatus(ctx, Math.Max(level, ctx.Node.Reading().ProtocolLevelInUse)),
             NotReady rejection => MembershipEndpoints.Reject(ctx, new(rejection.Code, rejection.Reason)),
             _ => HttpResponses.Failure(ctx, outcome),
         };

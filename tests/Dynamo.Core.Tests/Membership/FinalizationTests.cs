@@ -4,28 +4,36 @@ using static Dynamo.Core.MembershipChange;
 namespace Dynamo.Core.Tests.Membership;
 
 /// <summary>An existing cluster keeps the previous release's protocol level until an operator finalizes it.</summary>
-public class FinalizationTests
+public abstract class FinalizationTests(int old)
 {
-    private const int Old = FormatLevel.LastAutomatic, New = FormatLevel.Newest;
+    private const int New = FormatLevel.Newest;
     private static readonly NodeId First = new("n01"), Second = new("n02"), Third = new("n03"), Fourth = new("n04");
     private static readonly ChangeOrigin Origin = new(First, "test", default);
     private static readonly FinalizeRequest Request = new(New);
     private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
 
     [Theory]
-    [InlineData(1, Old)]
-    [InlineData(3, Old)]
-    [InlineData(3, Old - 2)]
-    public void The_level_stays_until_a_request_which_is_idempotent(int nodes, int from)
+    [InlineData(1, 0)]
+    [InlineData(3, 0)]
+    [InlineData(3, 2)]
+    public void The_level_stays_until_a_request_which_is_idempotent(int nodes, int levelsBehind)
     {
-        var cluster = Upgraded(nodes, from);
-        AssertStaysAt(Old, cluster);
+        var cluster = Upgraded(nodes, levelsBehind);
+        AssertStaysAt(Math.Max(old - levelsBehind, FormatLevel.LastAutomatic), cluster);
         var error = Rings(cluster, First).RequireLevel(New, "It is unavailable")!;
         Assert.Contains("dynamo upgrade finalize", error.Message, StringComparison.Ordinal);
 
         Assert.IsType<Finalized>(cluster.Execute(First, Request));
         Assert.All(cluster.Nodes, node => Assert.Equal(New, Rings(cluster, node).FormatLevel));
         Assert.IsType<Finalized>(cluster.Execute(cluster.Nodes[^1], Request));
+    }
+
+    [Fact]
+    public void A_request_for_an_earlier_level_activates_only_that_level()
+    {
+        var cluster = Upgraded(3);
+        Assert.IsType<Finalized>(cluster.Execute(First, new FinalizeRequest(New - 1)));
+        AssertStaysAt(New - 1, cluster);
     }
 
     [Fact]
@@ -50,11 +58,11 @@ public class FinalizationTests
     public void A_request_names_a_member_that_is_down_or_older_and_has_no_later_effect(bool isOlder)
     {
         var cluster = Upgraded(3);
-        if (isOlder) Restart(cluster, Third, Old);
+        if (isOlder) Restart(cluster, Third, old);
         else cluster.Kill(Third);
         AssertRejected(cluster, ": n03.");
         Restart(cluster, Third, New);
-        AssertStaysAt(Old, cluster);
+        AssertStaysAt(old, cluster);
     }
 
     [Fact]
@@ -67,7 +75,7 @@ public class FinalizationTests
         cluster.Kill(Second);
         cluster.Run(TimeSpan.FromSeconds(3));
         cluster.Start(Third);
-        AssertStaysAt(Old, cluster);
+        AssertStaysAt(old, cluster);
         Assert.IsType<NotReady>(Assert.Single(outcomes));
     }
 
@@ -87,7 +95,7 @@ public class FinalizationTests
         cluster.InterceptWrite = static (node, _) => node == First ? new WriteResult("The disk is full.") : null;
         AssertRejected(cluster, ": n01.");
         cluster.InterceptWrite = static (_, _) => null;
-        AssertStaysAt(Old, cluster);
+        AssertStaysAt(old, cluster);
     }
 
     [Fact]
@@ -97,7 +105,7 @@ public class FinalizationTests
         cluster.Begin(First, Request);
         Assert.True(cluster.RunUntil(() => Rings(cluster, First).FormatLevel == New, Minute));
         cluster.Kill(First);
-        AssertStaysAt(Old, cluster);
+        AssertStaysAt(old, cluster);
         cluster.Start(First);
         AssertStaysAt(New, cluster);
     }
@@ -111,7 +119,7 @@ public class FinalizationTests
         Assert.Equal("", cluster.Change(First, true, new Remove(Third, Origin)));
         Assert.True(cluster.RunUntil(() => cluster.IsSettled(2), Minute * 10));
         Wipe(cluster, Second, Fourth);
-        AssertStaysAt(Old, cluster);
+        AssertStaysAt(old, cluster);
     }
 
     [Theory]
@@ -123,7 +131,7 @@ public class FinalizationTests
         using var backup = cluster.SnapshotDisk(First);
         foreach (var node in cluster.Nodes) cluster.Kill(node, wipe: true);
         foreach (var node in cluster.Nodes) cluster.Start(node, node == First ? backup : null);
-        AssertStaysAt(Old, cluster);
+        AssertStaysAt(old, cluster);
     }
 
     [Theory]
@@ -136,7 +144,7 @@ public class FinalizationTests
         JoinAll(cluster, Third, Fourth);
         cluster.Wire = (_, to, message) =>
         {
-            if (!initial.Contains(to)) Assert.InRange(LevelsIn(message)?.Active ?? 0, 0, Old);
+            if (!initial.Contains(to)) Assert.InRange(LevelsIn(message)?.Active ?? 0, 0, old);
             return true;
         };
         cluster.Partition([.. initial, Fourth], [Third]);
@@ -148,14 +156,15 @@ public class FinalizationTests
 
         Assert.All(initial, node => Assert.True(Rings(cluster, node).HasDiverged));
         foreach (var node in initial) cluster.Kill(node);
-        AssertStaysAt(Old, cluster);
+        AssertStaysAt(old, cluster);
     }
 
     [Theory]
-    [InlineData(Old)]
-    [InlineData(New)]
-    public void An_empty_initial_member_returns_if_it_has_contacts_or_the_cluster_is_finalized(int level)
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_empty_initial_member_returns_if_it_has_contacts_or_the_cluster_is_finalized(bool isFinalized)
     {
+        var level = isFinalized ? New : old;
         var cluster = Upgraded(1);
         JoinAll(cluster, Second, Third);
         if (level == New) Assert.IsType<Finalized>(cluster.Execute(First, Request));
@@ -170,7 +179,7 @@ public class FinalizationTests
     {
         var cluster = Upgraded(3);
         cluster.Deliver(Second, First, new FormatLevel(New, New, false, HistoryFingerprint: 1).ToMessage());
-        AssertStaysAt(Old, cluster);
+        AssertStaysAt(old, cluster);
     }
 
     [Fact]
@@ -182,12 +191,12 @@ public class FinalizationTests
         Wipe(cluster, First);
         cluster.Run(Minute);
         Assert.Equal("", cluster.Change(First, false, new Join(new RingMember(Second), Origin with { At = cluster.Now })));
-        cluster.Wire = static (_, _, message) =>
+        cluster.Wire = (_, _, message) =>
         {
-            Assert.InRange(LevelsIn(message)?.Active ?? 0, 0, Old);
+            Assert.InRange(LevelsIn(message)?.Active ?? 0, 0, old);
             return true;
         };
-        Restart(cluster, Second, Old);
+        Restart(cluster, Second, old);
         Assert.True(cluster.RunUntil(() => Rings(cluster, First).HasDiverged, Minute));
     }
 
@@ -198,7 +207,7 @@ public class FinalizationTests
         cluster.Kill(First, wipe: true);
         cluster.PutBack(First, [new StoreChange.PutCell(VoterIdentity.RestoredAtName, new byte[8])]);
         cluster.Start(First);
-        AssertStaysAt(Old, cluster);
+        AssertStaysAt(FormatLevel.LastAutomatic, cluster);
     }
 
     [Fact]
@@ -209,15 +218,15 @@ public class FinalizationTests
         backup.Enqueue([Core.Membership.Begun(New)], static _ => { });
         cluster.Kill(First, wipe: true);
         cluster.Start(First, backup);
-        AssertStaysAt(Old, cluster);
+        AssertStaysAt(old, cluster);
         Assert.False(cluster.Machine(First).Restore!.IsOver);
         Assert.IsType<Finalized>(cluster.Execute(Second, Request));
         Assert.True(cluster.RunUntil(() => cluster.Machine(First).Restore!.IsOver, Minute));
     }
 
-    private static VirtualCluster Upgraded(int nodes, int from = Old, bool isAutomatic = false)
+    private VirtualCluster Upgraded(int nodes, int levelsBehind = 0, bool isAutomatic = false)
     {
-        var settings = NodeSettings.Standard with { FormatLevel = from, FinalizesUpgrades = isAutomatic };
+        var settings = NodeSettings.Standard with { FormatLevel = old - levelsBehind, FinalizesUpgrades = isAutomatic };
         var cluster = new VirtualCluster(nodes, partitions: 16, settings: settings);
         cluster.Run(TimeSpan.FromSeconds(5));
         foreach (var node in cluster.Nodes) Restart(cluster, node, New);
@@ -265,4 +274,8 @@ public class FinalizationTests
         message is MembershipDigest digest && FormatLevel.TryRead(digest, out var levels) ? levels : null;
 
     private static RingState Rings(VirtualCluster cluster, NodeId node) => cluster.Machine(node).View!.Rings!;
+
+    public sealed class FromPreviousRelease() : FinalizationTests(New - 1);
+
+    public sealed class FromLastAutomaticLevel() : FinalizationTests(FormatLevel.LastAutomatic);
 }
