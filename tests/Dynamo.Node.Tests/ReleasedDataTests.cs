@@ -6,35 +6,79 @@ using Xunit.Abstractions;
 namespace Dynamo.Node.Tests;
 
 /// <summary>Starts nodes on the data directories that three killed nodes of each release have left.</summary>
-/// <remarks>Each archive in <c>Released</c> also has <c>responses.json</c>, which describes what was stored.</remarks>
-[Trait("Schedule", "Nightly")]
+/// <remarks>Each <c>release-N</c> archive also has <c>responses.json</c>, which describes what was stored.</remarks>
 public sealed class ReleasedDataTests(ITestOutputHelper output)
 {
     private static readonly string Archives = Path.Combine(AppContext.BaseDirectory, "Released");
 
     public static TheoryData<string> Releases =>
-        [.. Directory.GetFiles(Archives).Select(static f => Path.GetFileName(f))];
+        [.. Directory.GetFiles(Archives, "release-*").Select(static f => Path.GetFileName(f))];
 
     [Theory]
     [MemberData(nameof(Releases))]
     public async Task Everything_that_a_release_has_stored_is_served(string archive)
     {
         await using var nodes = new NodeProcesses(output, nodes: 3, settings: "dynamo.cluster.partitions=256");
-        var root = Path.GetDirectoryName(nodes.Folder(0))!;
-        var unpacked = await ProgramRun.Of("tar", ["-xf", Path.Combine(Archives, archive), "-C", root]);
-        Assert.True(unpacked.ExitCode == 0, unpacked.Output);
+        var root = await Unpack(archive, nodes);
         var responses = JsonSerializer.Deserialize<Expected[]>(
             await File.ReadAllTextAsync(Path.Combine(root, "responses.json")), JsonSerializerOptions.Web)!;
         Assert.NotEmpty(responses);
 
         for (var node = 0; node < nodes.Count; node++) nodes.Start(node);
         await nodes.WhenSettled();
-        var wait = await ProgramRun.Of(ProgramRun.Cli, ["wait", "safe-to-stop", "--url", nodes.Url(0)]);
-        Assert.True(wait.ExitCode == 0, wait.Output);
+        await WaitUntilSafe(nodes);
 
         nodes.AssertNoFallback();
         using var http = new HttpClient();
         await Assert.AllAsync(responses, (expected, i) => Check(http, nodes.Url(i % nodes.Count), expected));
+    }
+
+    // Node 4 is out, so fallback voters hold its replicas of 100 items. Their table has a paused trigger.
+    [Fact]
+    public async Task A_healed_cluster_keeps_its_fallback_voters_and_its_trigger()
+    {
+        await using var nodes = new NodeProcesses(
+            output, nodes: 4, more: 0, "dynamo.cluster.partitions=16", "dynamo.healing.after=30s",
+            "dynamo.dynamodb.trigger-targets=[loopback]");
+        await Unpack("healed-9.tar.xz", nodes);
+        for (var node = 0; node < 3; node++) nodes.Start(node);
+        await nodes.WhenSettled();
+        await AssertItemsAt(0);
+        await Eventually("node4 is reported as healed", async () =>
+            $"{(await nodes.Admin(0, "/admin/node"))?.GetProperty("findings")}".Contains("\"healed\""));
+        var triggers = await ProgramRun.Of(ProgramRun.Cli, ["trigger", "list", "--url", nodes.Url(0)]);
+        Assert.Contains("orders hook: paused", triggers.Output);
+
+        nodes.Start(3);
+        await nodes.WhenSettled();
+        await WaitUntilSafe(nodes);
+        await AssertItemsAt(3);
+
+        async Task AssertItemsAt(int node)
+        {
+            ProgramRun? scan = null;
+            string[] arguments = ["sql", "SELECT id FROM orders", "--json", "--url", nodes.Url(node)];
+            await Eventually(
+                "the table serves", async () => (scan = await ProgramRun.Of(ProgramRun.Cli, arguments)).ExitCode == 0);
+            var ids = scan!.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+                .Select(static line => int.Parse($"{JsonNode.Parse(line)!["id"]!["N"]}"));
+            Assert.Equal(Enumerable.Range(0, 100), ids.Order());
+        }
+    }
+
+    // Returns the directory that contains the nodes' data directories.
+    private static async Task<string> Unpack(string archive, NodeProcesses nodes)
+    {
+        var root = Path.GetDirectoryName(nodes.Folder(0))!;
+        var unpacked = await ProgramRun.Of("tar", ["-xf", Path.Combine(Archives, archive), "-C", root]);
+        Assert.True(unpacked.ExitCode == 0, unpacked.Output);
+        return root;
+    }
+
+    private static async Task WaitUntilSafe(NodeProcesses nodes)
+    {
+        var wait = await ProgramRun.Of(ProgramRun.Cli, ["wait", "safe-to-stop", "--url", nodes.Url(0)]);
+        Assert.True(wait.ExitCode == 0, wait.Output);
     }
 
     private static async Task Check(HttpClient http, string node, Expected expected)
