@@ -7,7 +7,7 @@ using Dynamo.Storage;
 namespace Dynamo.Cli;
 
 /// <summary>The entry point: builds the command tree, runs a command and maps errors to exit codes.</summary>
-internal static class CommandLine
+internal static partial class CommandLine
 {
     private const string Summary = "Query and administer a Dynamo key-value cluster, or start one on this machine.";
 
@@ -41,6 +41,7 @@ internal static class CommandLine
     /// <returns>The exit code.</returns>
     public static async Task<int> Run(IReadOnlyList<string> args, Terminal terminal)
     {
+        Time = terminal.Time;
         var parse = Parse(args, Root(terminal));
         if (UsageErrors.Of(parse, args) is { Count: > 0 } errors)
         {
@@ -115,50 +116,7 @@ internal static class CommandLine
         DetailedHelpAction.Install(root, Details, session.ConnectionOptions);
         root.Options.Add(session.Json);
         foreach (var option in session.ConnectionOptions) root.Options.Add(option);
-        root.Subcommands.Add(UpCommand.Create(session));
-        root.Subcommands.Add(GetCommand.Create(session));
-        root.Subcommands.Add(PutCommand.Create(session));
-        root.Subcommands.Add(DeleteCommand.Create(session));
-        root.Subcommands.Add(CounterCommand.Create(session));
-        root.Subcommands.Add(SetCommand.Create(session));
-        root.Subcommands.Add(MapCommand.Create(session));
-        root.Subcommands.Add(TablesCommand.Create(session));
-        root.Subcommands.Add(SqlCommand.Create(session));
-        root.Subcommands.Add(new TriggerCommand(session).Create());
-        root.Subcommands.Add(StatusCommand.Create(session));
-        root.Subcommands.Add(TopCommand.Create(session));
-        root.Subcommands.Add(WaitCommand.Create(session));
-        root.Subcommands.Add(ClusterCommand.Create(session));
-        root.Subcommands.Add(UpgradeCommand.Create(session));
-        root.Subcommands.Add(LinkCommand.Create(session));
-        root.Subcommands.Add(new ReplicaCommand(session).Create());
-        root.Subcommands.Add(RingCommand.Create(session));
-        root.Subcommands.Add(PreflistCommand.Create(session));
-        root.Subcommands.Add(KeysCommand.Create(session));
-        root.Subcommands.Add(FindCommand.Create(session));
-        root.Subcommands.Add(WatchCommand.Create(session));
-        root.Subcommands.Add(BucketsCommand.Create(session));
-        root.Subcommands.Add(PropsCommand.Create(session));
-        root.Subcommands.Add(BucketTypeCommand.Create(session));
-        root.Subcommands.Add(SettingsCommand.Create(session));
-        root.Subcommands.Add(ReloadCommand.Create(session));
-        root.Subcommands.Add(RepairCommand.Create(session));
-        root.Subcommands.Add(BackupCommand.Create(session));
-        root.Subcommands.Add(RestoreCommand.Create(session));
-        root.Subcommands.Add(new Offsite.OffsiteCommand(session).Create());
-        root.Subcommands.Add(SalvageCommand.Create(session));
-        root.Subcommands.Add(EncryptionCommands.Encrypt(session));
-        root.Subcommands.Add(EncryptionCommands.Decrypt(session));
-        root.Subcommands.Add(CompactCommand.Create(session));
-        root.Subcommands.Add(CopyCommand.Create(session));
-        root.Subcommands.Add(ImportCommand.Create(session));
-        root.Subcommands.Add(ExportCommand.Create(session));
-        root.Subcommands.Add(DoctorCommand.Create(session));
-        root.Subcommands.Add(CompletionCommand.Create(session));
-        root.Subcommands.Add(SimulateCommand.Create(session));
-        root.Subcommands.Add(PaperCommand.Create(session));
-        root.Subcommands.Add(CertificatesCommand.Create(session));
-        root.Subcommands.Add(BenchCommand.Create(session));
+        foreach (var command in Commands(session)) root.Subcommands.Add(command);
         return root;
     }
 }

@@ -65,7 +65,6 @@ internal sealed class Session(Terminal terminal)
             using var node = new NodeClient(parse.GetValue(Url)!, Access(parse))
             {
                 BucketType = parse.GetValue(BucketType),
-                Time = Terminal.Time,
             };
             return await action(parse, node, cancel);
         });

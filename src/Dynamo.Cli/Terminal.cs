@@ -54,7 +54,7 @@ internal sealed class Terminal
     /// <summary>The lookup function for environment variables.</summary>
     public Func<string, string?> Environment { get; init; } = System.Environment.GetEnvironmentVariable;
 
-    /// <summary>The clock with which commands poll nodes.</summary>
+    /// <summary>The clock that becomes the <see cref="CommandClock"/>.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <summary>Returns whether the reader of standard output has closed it.</summary>

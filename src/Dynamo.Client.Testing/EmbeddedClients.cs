@@ -39,7 +39,7 @@ public static class EmbeddedClients
         this EmbeddedCluster cluster, string node, Func<DynamoClientOptions, DynamoClientOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(cluster);
-        var options = new DynamoClientOptions { Contacts = [node] };
+        var options = new DynamoClientOptions { Contacts = [node], Time = cluster[node].Time };
         var system = ActorSystem.Create("dynamo-client", Settings);
         try
         {

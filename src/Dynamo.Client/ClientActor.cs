@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Event;
@@ -20,9 +19,12 @@ internal sealed partial class ClientActor : UntypedActor
     private const int MaxWarnings = 16;
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan ChunkTimeout = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan MinTimerDelay = TimeSpan.FromMilliseconds(1);
+
+    // Under load, one tick then serves many deadlines.
+    private static readonly TimeSpan MinTimerDelay = TimeSpan.FromMilliseconds(10);
+
     private readonly ILoggingAdapter _log = Logging.GetLogger(Context.System, LogSource);
-    private readonly ClientClock _clock = new();
+    private readonly ClientClock _clock;
     private readonly DynamoClientOptions _options;
     private readonly string _protocol;
     private readonly List<EndpointState> _contacts;
@@ -45,7 +47,7 @@ internal sealed partial class ClientActor : UntypedActor
     private readonly IActorRef? _fallback;
     private readonly bool _isFallback;
     private bool _reportedAvailable;
-    private ICancelable? _timer;
+    private ITimer? _timer;
     private Instant _timerDeadline = Instant.Never;
     private bool _isFlushScheduled;
 
@@ -55,7 +57,7 @@ internal sealed partial class ClientActor : UntypedActor
     {
         var self = Self;
         _flush = () => self.Tell(Flush.Instance, ActorRefs.NoSender);
-        _options = options;
+        (_options, _clock) = (options, new ClientClock(options.Time));
         _protocol = tls is null ? "akka.tcp" : "akka.ssl.tcp";
         _contacts = [.. contacts.Select(EndpointOf)];
         // A contact with this actor system's own address refers to the node that runs in it.
@@ -272,7 +274,7 @@ internal sealed partial class ClientActor : UntypedActor
 
     private void CompleteAll()
     {
-        _timer?.Cancel();
+        _timer?.Dispose();
         var queued = _sequencer.Clear();
         _router.Stop(_effects);
         foreach (var effect in _effects)
@@ -288,11 +290,12 @@ internal sealed partial class ClientActor : UntypedActor
     {
         var deadline = _router.Deadline;
         if (deadline >= _timerDeadline) return;
-        _timer?.Cancel();
         _timerDeadline = deadline;
         var sleep = deadline - _clock.Now;
-        _timer = Context.System.Scheduler.ScheduleTellOnceCancelable(
-            sleep > MinTimerDelay ? sleep : MinTimerDelay, Self, TimerTick.Instance, ActorRefs.NoSender);
+        _timer ??= _options.Time.CreateTimer(
+            static self => ((IActorRef)self!).Tell(TimerTick.Instance, ActorRefs.NoSender), Self,
+            Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _timer.Change(sleep > MinTimerDelay ? sleep : MinTimerDelay, Timeout.InfiniteTimeSpan);
     }
 
     // Each distinct warning is logged once, up to a limit, so that a misbehaving peer cannot flood the log.
@@ -384,10 +387,10 @@ internal sealed partial class ClientActor : UntypedActor
 }
 
 /// <summary>The client's monotonic clock, used only for deadlines.</summary>
-internal sealed class ClientClock
+internal sealed class ClientClock(TimeProvider time)
 {
-    private readonly long _started = Stopwatch.GetTimestamp();
+    private readonly long _started = time.GetTimestamp();
 
     /// <summary>The time since the client started plus one hour, so that a default instant is long past.</summary>
-    public Instant Now => new Instant(3_600_000_000) + Stopwatch.GetElapsedTime(_started);
+    public Instant Now => new Instant(3_600_000_000) + time.GetElapsedTime(_started);
 }

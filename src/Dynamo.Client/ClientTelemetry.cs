@@ -37,7 +37,7 @@ internal static class ClientTelemetry
     /// <summary>Executes a request within an activity and records its duration.</summary>
     public static async Task<Outcome> Measure(string operation, Key key, Func<Task<Outcome>> request)
     {
-        var began = Stopwatch.GetTimestamp();
+        var began = TimeProvider.System.GetTimestamp();
         var bucket = TypedBucket.Show(key.Bucket);
         using var activity = Source.StartActivity($"{operation} {bucket}", ActivityKind.Client);
         activity?.SetTag("db.system.name", System).SetTag("db.operation.name", operation).SetTag("db.collection.name", bucket);
@@ -50,7 +50,7 @@ internal static class ClientTelemetry
                 .SetStatus(ActivityStatusCode.Error, TracedOutcome.Describe(outcome));
         }
 
-        Duration.Record(Stopwatch.GetElapsedTime(began).TotalSeconds, tags);
+        Duration.Record(TimeProvider.System.GetElapsedTime(began).TotalSeconds, tags);
         return outcome;
     }
 }

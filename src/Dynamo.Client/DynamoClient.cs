@@ -40,13 +40,14 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
         IActorRef actor, AsyncRequestTracker asyncRequests, ClientStatus status, DynamoClientOptions options,
         ILoggingAdapter log)
     {
-        (Actor, Timeout, _log) = (actor, options.Timeout, log);
+        (Actor, Timeout, Time, _log) = (actor, options.Timeout, options.Time, log);
+        _sessions = new CommitSessions(Time);
         (_asyncRequests, _status) = (asyncRequests, status);
         _resolvers = options.Resolvers.ToImmutableSortedDictionary(StringComparer.Ordinal);
         _contacts = string.Join(", ", options.Contacts.Select(static contact => Contact.Parse(contact)));
         _indexes = options.Indexes;
         _format = options.Format;
-        var reporter = new QuorumFallbackReporter(message => log.Warning("{0}", message), TimeProvider.System);
+        var reporter = new QuorumFallbackReporter(message => log.Warning("{0}", message), Time);
         Fallback = new QuorumFallback(IsAllowed: !options.RequireQuorum, reporter.Report);
         Admin = new DynamoAdmin(
             (request, cancel) => Send("admin", RequestRouter.KeyOf(request.Bucket), new AsyncRequest(request), cancel),
@@ -64,6 +65,8 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
 
     /// <summary>Whether requests currently go to <see cref="DynamoClientOptions.FallbackContacts"/>.</summary>
     public bool IsUsingFallback => _status.IsUsingFallback;
+
+    internal override TimeProvider Time { get; }
 
     /// <inheritdoc cref="ClientStatus.UnreachableMembers"/>
     internal IReadOnlyList<NodeId> UnreachableMembers => _status.UnreachableMembers;
@@ -195,13 +198,13 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
         Key key, CancellationToken cancellationToken, GetOptions? options = null, bool writeBack = false, bool? coordinate = null)
     {
         ArgumentNullException.ThrowIfNull(key);
-        var call = new Call(options?.Timeout ?? Timeout);
+        var call = new Call(options?.Timeout ?? Timeout, Time);
         if (writeBack) options = (options ?? GetOptions.None) with { IncludeExpiry = true };
         var outcome = await Send("get", key, new AsyncRequest(new GetRequest(key, options ?? GetOptions.None), coordinate), cancellationToken).ConfigureAwait(false);
         var merged = MergeSiblings(key, outcome);
         if (merged is null || !writeBack || !call.HasTime) return new ReadAnswer(key, outcome, merged);
         var found = (Found)outcome;
-        var ttl = KeptExpiry.Of(found)?.TtlAt(DateTimeOffset.UtcNow);
+        var ttl = KeptExpiry.Of(found)?.TtlAt(Time.GetUtcNow());
         var written = await Put(
             key, WithIndexTerms(key, merged), found.Context, cancellationToken,
             new PutOptions { Timeout = call.Remaining, Ttl = ttl }).ConfigureAwait(false);

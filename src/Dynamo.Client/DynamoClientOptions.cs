@@ -104,6 +104,9 @@ public sealed record DynamoClientOptions
     internal ImmutableSortedDictionary<string, BucketIndex> Indexes { get; init; } =
         ImmutableSortedDictionary.Create<string, BucketIndex>(StringComparer.Ordinal);
 
+    /// <summary>The clock of timeouts, retries and expiry times.</summary>
+    internal TimeProvider Time { get; init; } = TimeProvider.System;
+
     internal RouterSettings Router => new()
     {
         Timeout = Timeout,

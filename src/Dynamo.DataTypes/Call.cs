@@ -1,14 +1,14 @@
-using System.Diagnostics;
 using Dynamo.Core;
 
 namespace Dynamo.Client;
 
 /// <summary>One API call, which may make several requests: retries, and a fallback to a single replica.</summary>
 /// <param name="limit">The timeout of the whole call, which <see cref="CallPlan"/> divides.</param>
-internal sealed class Call(TimeSpan limit)
+/// <param name="clock">The clock of the timeout and the backoff.</param>
+internal sealed class Call(TimeSpan limit, TimeProvider clock)
 {
     private readonly CallPlan _plan = new(limit);
-    private readonly long _started = Stopwatch.GetTimestamp();
+    private readonly long _started = clock.GetTimestamp();
 
     /// <summary>Whether to retry after an overload rejection. False for callers that retry on their own.</summary>
     public bool RetriesOnOverload { get; init; } = true;
@@ -19,7 +19,7 @@ internal sealed class Call(TimeSpan limit)
     /// <summary>Whether there is time for another request.</summary>
     public bool HasTime => _plan.HasTime(Elapsed);
 
-    private TimeSpan Elapsed => Stopwatch.GetElapsedTime(_started);
+    private TimeSpan Elapsed => clock.GetElapsedTime(_started);
 
     /// <summary>Sends a request, and retries it after <see cref="Overloaded"/>, which means it had no effect.</summary>
     /// <param name="send">Sends the request with a given timeout.</param>
@@ -81,7 +81,7 @@ internal sealed class Call(TimeSpan limit)
     public async Task<bool> BackOff(CancellationToken cancellationToken)
     {
         if (_plan.NextBackoff(Elapsed, Random.Shared.NextDouble()) is not { } pause) return false;
-        await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
+        await Task.Delay(pause, clock, cancellationToken).ConfigureAwait(false);
         return true;
     }
 

@@ -62,7 +62,7 @@ public abstract partial class DataTypeStore
         {
             cancellationToken.ThrowIfCancellationRequested();
             var request = new FindRequest(range, pageSize);
-            var outcome = await new Call(DefaultTimeout).Send(
+            var outcome = await new Call(DefaultTimeout, Time).Send(
                 time => Execute(request with { Timeout = time }, cancellationToken), null, static _ => false,
                 cancellationToken).ConfigureAwait(false);
             if (outcome is not Matches page) throw new DynamoException(PlaceholderKeyOf(range.Bucket), outcome);

@@ -24,6 +24,9 @@ public abstract partial class DataTypeStore
     /// <summary>The serializer for objects in registers.</summary>
     private protected virtual IValueFormat Format => JsonFormat.Web;
 
+    /// <summary>The clock of timeouts, retries and expiry times.</summary>
+    internal virtual TimeProvider Time => TimeProvider.System;
+
     /// <summary>The timeout of calls that specify none.</summary>
     private protected virtual TimeSpan DefaultTimeout => TimeSpan.FromSeconds(10);
 
@@ -99,7 +102,7 @@ public abstract partial class DataTypeStore
     internal async Task<Outcome> Read(Key key, Key storageKey, GetOptions? options, CancellationToken cancellationToken)
     {
         options ??= GetOptions.None;
-        var outcome = await new Call(options.Timeout ?? DefaultTimeout)
+        var outcome = await new Call(options.Timeout ?? DefaultTimeout, Time)
             .Read(key, options, Fallback, effective => Execute(new GetRequest(storageKey, effective), cancellationToken), cancellationToken).ConfigureAwait(false);
         return outcome.IsSuccess ? outcome : throw new DynamoException(key, outcome);
     }
@@ -111,7 +114,7 @@ public abstract partial class DataTypeStore
         CancellationToken cancellationToken)
     {
         options = (options ?? PutOptions.None) with { ReturnBody = false };
-        var outcome = await new Call(options.Timeout ?? DefaultTimeout)
+        var outcome = await new Call(options.Timeout ?? DefaultTimeout, Time)
             .Write(key, options, Fallback, effective => Execute(request(effective), cancellationToken), CanRetryWithOneReplica, cancellationToken, isIdempotent).ConfigureAwait(false);
         if (outcome.IsSuccess) return;
         if (!(options.W.IsDefault && Fallback.IsAllowed && ReachedAReplica(outcome))) throw new DynamoException(key, outcome);

@@ -17,7 +17,8 @@ internal static class WatchStream
     /// <exception cref="DynamoException">The bucket cannot be watched, or the cursor is invalid.</exception>
     public static async IAsyncEnumerable<WatchEvent> ReadAsync(
         Func<Func<WatchRequest, CancellationToken, Task<Outcome>>> createPoll,
-        string bucket, string? prefix, string? cursor, [EnumeratorCancellation] CancellationToken cancellationToken)
+        string bucket, string? prefix, string? cursor, TimeProvider time,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(bucket);
         var request = new WatchRequest(
@@ -31,7 +32,7 @@ internal static class WatchStream
             if (outcome is BadRequest) throw Rejected(outcome);
             if (outcome is not WatchPage page)
             {
-                await Task.Delay(delay, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(TimeSpan.FromMilliseconds(delay), time, cancellationToken).ConfigureAwait(false);
                 delay = Math.Min(2 * delay, MaxRetryDelayMs);
                 continue;
             }

@@ -22,7 +22,7 @@ public sealed partial class EmbeddedCluster : IAsyncDisposable
     private const int MaxNodes = 64;
     private readonly EmbeddedOptions _options;
     private readonly EmbeddedNetwork _network = new();
-    private readonly NodeClock _clock = new();
+    private readonly NodeClock _clock;
     private readonly Lock _membersLock = new();
 
     // Copy-on-write, so readers take no lock.
@@ -38,7 +38,7 @@ public sealed partial class EmbeddedCluster : IAsyncDisposable
 
     private EmbeddedCluster(EmbeddedOptions options, Founding founding)
     {
-        _options = options;
+        (_options, _clock) = (options, new NodeClock(options.Time));
         Region = new(options.Region);
         Founding = founding;
     }
@@ -229,7 +229,7 @@ public sealed partial class EmbeddedCluster : IAsyncDisposable
             if (_members.TryGetValue(node, out var known)) return known;
             var port = new EmbeddedNodePort(
                 node, Founding, other => _members.GetValueOrDefault(other)?.Url ?? "", StartJoiningNode, Region.Name);
-            var member = new EmbeddedMember(port, (wipe, initialChanges) => Boot(node, wipe, initialChanges), _options.Settings.RequestTimeout);
+            var member = new EmbeddedMember(port, (wipe, initialChanges) => Boot(node, wipe, initialChanges), _options);
             _members = _members.Add(node, member);
             return member;
         }

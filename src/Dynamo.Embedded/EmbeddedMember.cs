@@ -22,11 +22,12 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
     private DynamoRiak? _riak;
     private DynamoDbServer? _dynamoDb;
 
-    internal EmbeddedMember(EmbeddedNodePort port, Func<bool, IReadOnlyList<StoreChange>, EmbeddedNode> boot, TimeSpan defaultTimeout)
+    internal EmbeddedMember(
+        EmbeddedNodePort port, Func<bool, IReadOnlyList<StoreChange>, EmbeddedNode> boot, EmbeddedOptions options)
     {
         _port = port;
         _boot = boot;
-        DefaultTimeout = defaultTimeout;
+        (DefaultTimeout, Time) = (options.Settings.RequestTimeout, options.Time);
     }
 
     /// <summary>The node's name.</summary>
@@ -122,10 +123,12 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
     /// <exception cref="DynamoException">The bucket cannot be watched, or the cursor is invalid.</exception>
     public IAsyncEnumerable<WatchEvent> WatchAsync(
         string bucket, string? prefix = null, string? cursor = null, CancellationToken cancellationToken = default) =>
-        WatchStream.ReadAsync(() => Execute, bucket, prefix, cursor, cancellationToken);
+        WatchStream.ReadAsync(() => Execute, bucket, prefix, cursor, Time, cancellationToken);
 
     /// <summary>Returns whether this node's failure detector considers another node reachable.</summary>
     public bool CanReach(NodeId other) => _port.Node?.View?.IsReachable(other) ?? false;
+
+    internal override TimeProvider Time { get; }
 
     private protected override TimeSpan DefaultTimeout { get; }
 
@@ -241,6 +244,7 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
     private HttpOptions HttpOptionsOf(int port, EmbeddedOptions options) => new()
     {
         Port = port,
+        Time = options.Time,
         MaxValueBytes = options.Settings.MaxValueBytes,
         BearerToken = options.HttpToken,
         Certificate = options.HttpCertificate,

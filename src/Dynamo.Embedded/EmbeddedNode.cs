@@ -22,6 +22,7 @@ internal sealed class EmbeddedNode : IDisposable
     private readonly Effects _effects = new();
     private readonly Dictionary<RequestId, (Action<Outcome> Respond, ClientRequest? Request)> _clients = [];
     private readonly Thread _thread;
+    private readonly ITimer? _wakeUp;
     private readonly bool _hasLog;
     private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _started = new();
@@ -70,16 +71,24 @@ internal sealed class EmbeddedNode : IDisposable
         var settings = DynamoDb.StoredVectors.AddTo(options.Settings) with { FinalizesUpgrades = true };
         _node = new DynamoNode(self, founding, ContextCodec.For(founding), store, settings, entropy, _backup)
         {
-            MonotonicTime = static () => TimeProvider.System.GetElapsedTime(0),
+            MonotonicTime = () => options.Time.GetElapsedTime(0),
         };
         Telemetry = new NodeTelemetry(
-            self, founding, "embedded", store, new TelemetryOptions { Log = options.Log, TraceKeys = options.TraceKeys });
+            self, founding, "embedded", store,
+            new TelemetryOptions { Log = options.Log, TraceKeys = options.TraceKeys, Time = options.Time });
         if (store is SqliteEngine { RecoverySummary: { } summary })
             Telemetry.Say(new NodeEvent(EventLevel.Info, EventNames.StoreReplayed, "dynamo.store", summary, ("node", self)));
         Telemetry.SendToPeer = (to, message) => network.Send(self, to, message);
         Summaries = new SummaryCollector(self, Telemetry.Summarize, Telemetry.SendToPeer);
-        TableMailbox = new(TimeProvider.System, DynamoDb.TableRuntime.NextUInt64(), Telemetry.SendToPeer);
+        TableMailbox = new(options.Time, DynamoDb.TableRuntime.NextUInt64(), Telemetry.SendToPeer);
         _thread = new Thread(Run) { Name = $"dynamo {self}", IsBackground = true };
+        // Monitor.Wait counts real time, so any other clock has to wake the thread.
+        if (options.Time != TimeProvider.System)
+        {
+            _wakeUp = options.Time.CreateTimer(
+                _ => Post(static _ => { }), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        }
+
         Post(now => _node.Start(now, _effects));
         // Messages queue in the inbox from now on, so nodes that are created together miss no initial messages.
         _network.Attach(this);
@@ -294,6 +303,8 @@ internal sealed class EmbeddedNode : IDisposable
             PublishState();
             _started.TrySetResult();
         }
+
+        _wakeUp?.Dispose();
     }
 
     private void DiscardBackup(SqliteEngine backup)
@@ -311,6 +322,7 @@ internal sealed class EmbeddedNode : IDisposable
             {
                 var wait = _node.Deadline == Instant.Never ? MaxWait : _node.Deadline - _clock.Now;
                 if (wait <= TimeSpan.Zero) break;
+                _wakeUp?.Change(wait < MaxWait ? wait : MaxWait, Timeout.InfiniteTimeSpan);
                 // Monitor.Wait truncates to milliseconds, so without rounding up this loop would spin for the last one.
                 Monitor.Wait(_gate, (int)Math.Ceiling((wait < MaxWait ? wait : MaxWait).TotalMilliseconds));
             }
@@ -441,9 +453,9 @@ internal sealed class EmbeddedListing(EmbeddedNode node) : IDisposable
 }
 
 /// <summary>The <see cref="SteadyClock"/> that the nodes of a cluster share.</summary>
-internal sealed class NodeClock
+internal sealed class NodeClock(TimeProvider time)
 {
-    private readonly SteadyClock _clock = new(TimeProvider.System);
+    private readonly SteadyClock _clock = new(time);
 
     public Instant Now => new(_clock.Now);
 }

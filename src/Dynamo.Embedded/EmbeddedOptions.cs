@@ -89,6 +89,9 @@ public sealed record EmbeddedOptions
     /// <summary>The nodes' timeouts and limits.</summary>
     public NodeSettings Settings { get; init; } = NodeSettings.Standard;
 
+    /// <summary>The clock of the nodes, their servers and their clients.</summary>
+    internal TimeProvider Time { get; init; } = TimeProvider.System;
+
     /// <summary>Returns a summary. The default of a record would print the token and the password.</summary>
     public override string ToString() => $"{nameof(EmbeddedOptions)} {{ ClusterName = {ClusterName}, Nodes = {Nodes} }}";
 }

@@ -26,7 +26,7 @@ public sealed class InMemoryDataTypes : DataTypeStore
     private readonly Queue<Action<Effects>> _inputs = new();
     private readonly Dictionary<RequestId, Outcome> _outcomes = [];
     private readonly HashSet<string> _types = [TypedBucket.Default];
-    private Instant _now = new NodeClock().Now;
+    private Instant _now = new NodeClock(TimeProvider.System).Now;
 
     /// <summary>Creates an empty store.</summary>
     /// <param name="format">The serializer for objects in registers, or null for <see cref="JsonFormat.Web"/>.</param>

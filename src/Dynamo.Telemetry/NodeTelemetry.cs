@@ -68,6 +68,8 @@ public sealed class NodeTelemetry : IDisposable
 
     public string Node { get; }
 
+    internal TimeProvider Time => _options.Time;
+
     /// <summary>The runtime: "akka" or "embedded".</summary>
     public string Runtime { get; }
 

@@ -68,10 +68,13 @@ public sealed class HttpsTests : IDisposable
         using var busy = new TcpListener(IPAddress.Loopback, 0);
         busy.Start();
         using var node = new NodeClient(new Uri($"https://{busy.LocalEndpoint}"), new(SkipVerification: true));
+        var clock = new TestClock();
+        CommandClock.Time = clock;
         var ping = node.Ping(CancellationToken.None);
 
         using var accepted = await busy.AcceptTcpClientAsync();
-        await Task.Delay(TimeSpan.FromSeconds(6));
+        await Eventually("the handshake has begun", () => accepted.Available > 0);
+        await clock.AdvanceUntil(Task.Delay(TimeSpan.FromSeconds(6), clock));
         Assert.False(ping.IsCompleted);
         await using var tls = new SslStream(accepted.GetStream());
         await tls.AuthenticateAsServerAsync(certificate);

@@ -9,6 +9,8 @@ public sealed class TriggerCommandTests : TableCopyFixture
     public async Task A_trigger_delivers_Lambda_events_and_reports_its_failures()
     {
         await using var handler = await MockHandler.Start();
+        var clock = new TestClock();
+        Time = clock;
         var cluster = await StartWithTables("source");
         await CreateFilled(cluster);
         await cluster.CreateTrigger(Orders, "index", new(handler.Url));
@@ -23,7 +25,7 @@ public sealed class TriggerCommandTests : TableCopyFixture
 
         await Sdk(cluster).PutItemAsync(
             Orders, new(KeyOf(4)) { ["expires"] = new() { N = $"{DateTimeOffset.UtcNow.ToUnixTimeSeconds() - 1}" } });
-        await Eventually(() => !handler.Records.IsEmpty);
+        await clock.AdvanceUntil(Eventually(() => !handler.Records.IsEmpty));
         var expiry = handler.Records.First();
         Assert.Contains("table/orders/stream/", expiry.GetProperty("eventSourceARN").GetString());
         Assert.Equal(

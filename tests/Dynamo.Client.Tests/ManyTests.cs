@@ -57,7 +57,9 @@ public sealed class ManyTests
     }
 
     private IAsyncEnumerable<(int Index, bool Answer)> Requests(IEnumerable<int> items, int limit, TimeSpan? timeout = null) =>
-        new MultiKeyExecutor<int, bool>(items, (_, _) => Ask(limit), static isRejected => isRejected, timeout ?? TimeSpan.FromMinutes(1)).Execute(default);
+        new MultiKeyExecutor<int, bool>(
+            items, (_, _) => Ask(limit), static isRejected => isRejected, timeout ?? TimeSpan.FromMinutes(1),
+            TimeProvider.System).Execute(default);
 
     private async Task<bool> Ask(int limit)
     {

@@ -74,7 +74,7 @@ internal sealed class BackupDownloader(string folder, long? rate, bool force, st
         if (snapshot is not null) path += $"&snapshot={snapshot.Id}";
         using var response = await node.Open(path, ImageWireFormat.ContentType, hashes, cancel);
         await using var frames = await response.Content.ReadAsStreamAsync(cancel);
-        using var idle = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        using var idle = TimeoutAfter(IdleTimeout, cancel);
         var (head, bytes) = (new byte[ImageWireFormat.FrameHeaderBytes], new byte[ImageWireFormat.MaxChunkBytes]);
         // Set by the header frame. HostKind is "akka" or "embedded".
         (BackupMark Mark, string HostKind, long Bytes, string? WrappedKey)? image = null;

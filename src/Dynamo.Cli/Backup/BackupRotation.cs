@@ -136,7 +136,7 @@ internal sealed class BackupRotation
     {
         var name = Path.Combine(
             PrivateFiles.CreateDirectory(Path.Combine(_folder, KeptName)),
-            DateTime.UtcNow.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture));
+            Time.GetUtcNow().UtcDateTime.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture));
         var path = name;
         for (var n = 2; Path.Exists(path); n++) path = $"{name}-{n}";
         _before.Write(PrivateFiles.CreateDirectory(path));

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Net;
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
@@ -66,7 +65,7 @@ internal sealed class SnapshotSession : IAsyncDisposable
         for (var attempts = 1; pause is null && (attempts < AttemptsAtFirstLimit || limit < maxPauseMs); attempts++)
         {
             if (attempts >= AttemptsAtFirstLimit) limit = Math.Min(limit * 2, maxPauseMs);
-            await Task.Delay(RetryDelay, cancel);
+            await Task.Delay(RetryDelay, Time, cancel);
             pause = await TryHold(limit, cancel);
         }
 
@@ -87,8 +86,7 @@ internal sealed class SnapshotSession : IAsyncDisposable
     private static async Task<JsonNode> Send(
         BackupMember member, string step, TimeSpan timeout, CancellationToken cancel)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(timeout);
+        using var limit = TimeoutAfter(timeout, cancel);
         try
         {
             return await member.Client.Json(HttpMethod.Post, $"{Path}?step={step}", new JsonObject(), limit.Token);
@@ -107,12 +105,12 @@ internal sealed class SnapshotSession : IAsyncDisposable
     private async Task<TimeSpan?> TryHold(int limitMs, CancellationToken cancel)
     {
         await SendToAll("extend", StepTimeout, cancel);
-        var (hold, started) = (Random.Shared.NextInt64(1, long.MaxValue), Stopwatch.GetTimestamp());
+        var (hold, started) = (Random.Shared.NextInt64(1, long.MaxValue), Time.GetTimestamp());
         var areHeld = await SendToAll($"hold&hold={hold}&limit_ms={limitMs}", StepTimeout, cancel);
 
         // Every image was taken before this point, and every hold that is confirmed ends after it.
         var haveLasted = await SendToAll($"release&hold={hold}", StepTimeout, cancel);
-        return areHeld && haveLasted ? Stopwatch.GetElapsedTime(started) : null;
+        return areHeld && haveLasted ? Time.GetElapsedTime(started) : null;
     }
 
     // Returns false if a member that still takes part has declined.
@@ -136,9 +134,10 @@ internal sealed class SnapshotSession : IAsyncDisposable
 
     private async Task Renew(BackupMember member)
     {
+        using var renewals = new PeriodicTimer(RenewInterval, Time);
         while (!_closing.IsCancellationRequested)
         {
-            await Task.WhenAny(Task.Delay(RenewInterval, _closing.Token));
+            await Task.WhenAny(renewals.WaitForNextTickAsync(_closing.Token).AsTask());
             if (_failed.ContainsKey(member.Name)) return;
             await TrySend(member, "renew", _closing.Token);
         }

@@ -162,7 +162,7 @@ internal static class BackupCommand
     {
         while (response["backup"]?["running"]?.GetValue<bool>() == true)
         {
-            await Task.Delay(PollInterval, client.Time, cancel);
+            await Task.Delay(PollInterval, Time, cancel);
             response = await client.Json("/admin/backup", cancel);
             if (bar is null || response["backup"] is not { } backup) continue;
             bar.MaxValue = Math.Max(1, backup["bytes_in_all"]!.GetValue<long>());

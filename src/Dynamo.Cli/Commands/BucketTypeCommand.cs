@@ -135,7 +135,7 @@ internal static class BucketTypeCommand
                 : "");
 
             // The merge can take hours. Repeating the first request could accept a later loss without confirmation.
-            var retry = new TransientRetry(TimeSpan.FromMinutes(1)) { Time = node.Time };
+            var retry = new TransientRetry(TimeSpan.FromMinutes(1));
             for (var left = await PartitionsLeft(session, node, "accept-loss", body, cancel); left is not null;)
             {
                 await session.Terminal.Error.WriteLineAsync($"Merging the members' rows. Partitions left: {left}");

@@ -77,7 +77,7 @@ internal static class CertificatesCommand
     {
         try
         {
-            return DevelopmentCertificates.Create(options, DateTimeOffset.UtcNow);
+            return DevelopmentCertificates.Create(options, Time.GetUtcNow());
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {

@@ -178,13 +178,12 @@ internal static class LinkCommand
     // Waits until the link has been gossiped to all members of both clusters.
     private static async Task WaitUntilConnected(LinkedClusterClient local, LinkedClusterClient remote, CancellationToken cancel)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(ConnectTimeout);
+        using var limit = TimeoutAfter(ConnectTimeout, cancel);
         try
         {
             do
             {
-                await Task.Delay(PollInterval, limit.Token);
+                await Task.Delay(PollInterval, Time, limit.Token);
                 await local.QueryAll(limit.Token);
                 await remote.QueryAll(limit.Token);
             }

@@ -51,7 +51,7 @@ internal static class LinkWaitCommand
             var seconds = parse.GetValue(timeout);
             if (seconds is < 1 or > MaxTimeoutSeconds)
                 throw new CommandFailure(ExitCode.Usage, $"--timeout must be 1 to {MaxTimeoutSeconds}, not {seconds}.");
-            var began = node.Time.GetTimestamp();
+            var began = Time.GetTimestamp();
             using var local = new LinkedClusterClient(node, session.Access(parse));
             var cluster = await local.Query(cancel);
             var link = cluster.Link ?? throw new CommandFailure(
@@ -59,12 +59,12 @@ internal static class LinkWaitCommand
             var unreplicated = await local.ReadUnreplicated(cancel);
             var pending = IsBlocked() && unreplicated.Error is null
                 ? []
-                : await Wait(local, TimeSpan.FromSeconds(seconds), node.Time, cancel);
+                : await Wait(local, TimeSpan.FromSeconds(seconds), cancel);
             // The nodes that store the catalog may have returned during the wait.
             if (unreplicated.Error is not null && pending.Count == 0)
                 unreplicated = await local.ReadUnreplicated(cancel);
             var terminal = session.Terminal;
-            var left = TimeSpan.FromSeconds(seconds) - node.Time.GetElapsedTime(began);
+            var left = TimeSpan.FromSeconds(seconds) - Time.GetElapsedTime(began);
             var global = IsBlocked() ? [] : await new ReplicaClient(node).Wait(unreplicated.GlobalTables, left, cancel);
             pending.AddRange(global.SelectMany(static table =>
                 table.Pending.Select(reason => new PendingNode($"table {table.Table}", reason))));
@@ -113,9 +113,9 @@ internal static class LinkWaitCommand
     // Returns the nodes that have not confirmed. A write may exist only as a hint, which no barrier covers, so the
     // barriers start only after every node has reported that it has no hints. If any barrier is lost, all start again.
     private static async Task<List<PendingNode>> Wait(
-        LinkedClusterClient local, TimeSpan timeout, TimeProvider time, CancellationToken cancel)
+        LinkedClusterClient local, TimeSpan timeout, CancellationToken cancel)
     {
-        var began = time.GetTimestamp();
+        var began = Time.GetTimestamp();
         List<string> started = [];
         while (true)
         {
@@ -130,8 +130,8 @@ internal static class LinkWaitCommand
 
             var isStarted = started.Count > 0;
             if (isStarted && nodes.TrueForAll(static node => node.Barrier!.IsComplete)) return [];
-            if (time.GetElapsedTime(began) >= timeout) return Pending(nodes, isStarted);
-            await Task.Delay(PollInterval, time, cancel);
+            if (Time.GetElapsedTime(began) >= timeout) return Pending(nodes, isStarted);
+            await Task.Delay(PollInterval, Time, cancel);
         }
 
         static IEnumerable<string> Running(List<NodeBarrier> nodes) =>

@@ -114,7 +114,8 @@ internal static class RepairCommand
     private static async Task Log(Terminal terminal, List<NodeRepair> repairs, CancellationToken cancel)
     {
         var all = Task.WhenAll(repairs.Select(r => r.Run(static _ => { }, cancel)));
-        while (await Task.WhenAny(all, Task.Delay(ProgressInterval, CancellationToken.None)) != all)
+        using var progress = new PeriodicTimer(ProgressInterval, Time);
+        while (await Task.WhenAny(all, progress.WaitForNextTickAsync(CancellationToken.None).AsTask()) != all)
             await terminal.Text.WriteLineAsync(
                 string.Join(", ", repairs.Select(static r => $"{r.Name} {r.Fraction:P0}")));
         await all;

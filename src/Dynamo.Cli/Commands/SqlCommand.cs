@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Dynamo.Cli.Copy.Tables;
+using Dynamo.Cli.Http;
 using Dynamo.Cli.Sql;
 using Dynamo.Core;
 using Dynamo.DynamoDb;

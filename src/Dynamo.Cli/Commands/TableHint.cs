@@ -27,8 +27,7 @@ internal static class TableHint
     private static async Task<string?> FirstFrom(NodeClient node, string start, CancellationToken cancel)
     {
         if (node.BucketType is not null) return null;
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        timeout.CancelAfter(Timeout);
+        using var timeout = TimeoutAfter(Timeout, cancel);
         try
         {
             return await node.Tables.Names(timeout.Token)

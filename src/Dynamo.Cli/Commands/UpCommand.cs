@@ -35,7 +35,9 @@ internal static class UpCommand
 
     private const string NodeProgramName = "Dynamo.Node.dll";
 
-    public static Command Create(Session session)
+    /// <param name="session">The global options.</param>
+    /// <param name="nodeDirectory">The directory of the default node program, or null for that of this program.</param>
+    public static Command Create(Session session, string? nodeDirectory = null)
     {
         var nodes = new Option<int>("--nodes")
         {
@@ -102,7 +104,8 @@ internal static class UpCommand
             };
             Check(options);
             var output = new UpOutput(session.Terminal, session.WantsJson(parse));
-            var nodeProgram = parse.GetValue(embedded) ? null : NodeProgram(parse.GetValue(program), output);
+            var nodeProgram =
+                parse.GetValue(embedded) ? null : NodeProgram(parse.GetValue(program), nodeDirectory, output);
             Option[] given = [nodes, http, engine, partitions];
             var explicitOptions = given.Where(option => parse.GetResult(option) is { Implicit: false }).Select(static option => option.Name).ToHashSet();
             options = UpDataDirectory.Complete(options, explicitOptions, embedded: nodeProgram is null);
@@ -184,11 +187,11 @@ internal static class UpCommand
     }
 
     /// <summary>Returns the node program to start; null to run the nodes in this process.</summary>
-    private static string? NodeProgram(FileInfo? named, UpOutput output)
+    private static string? NodeProgram(FileInfo? named, string? directory, UpOutput output)
     {
         if (named is { Exists: false }) throw new CommandFailure(ExitCode.Usage, $"{named.FullName} does not exist.");
         if (named is not null) return named.FullName;
-        var defaultPath = Path.Combine(AppContext.BaseDirectory, NodeProgramName);
+        var defaultPath = Path.Combine(directory ?? AppContext.BaseDirectory, NodeProgramName);
         if (File.Exists(defaultPath)) return defaultPath;
         output.Print($"There is no {NodeProgramName} next to this program: starting the embedded cluster.");
         return null;

@@ -117,7 +117,7 @@ internal static class WaitCommand
             var names = parse.GetValue(name) is { Length: > 0 } given ? string.Join(',', given) : null;
             var (code, message) = await Wait(
                 async () => await safety.Get(await pathOf(parse, node, names, cancel), cancel),
-                TimeSpan.FromSeconds(seconds), terminal.Error, node.Time, cancel);
+                TimeSpan.FromSeconds(seconds), terminal.Error, cancel);
             if (session.WantsJson(parse)) terminal.Json(new { Verified = code == ExitCode.Success, Message = message });
             else (code == ExitCode.Success ? terminal.Text : terminal.Error).WriteLine(message);
             return code;
@@ -125,9 +125,9 @@ internal static class WaitCommand
     }
 
     private static async Task<(int Code, string Message)> Wait(
-        Func<Task<string?>> check, TimeSpan timeout, TextWriter progress, TimeProvider time, CancellationToken cancel)
+        Func<Task<string?>> check, TimeSpan timeout, TextWriter progress, CancellationToken cancel)
     {
-        var (started, nextReport) = (time.GetTimestamp(), ProgressInterval);
+        var (started, nextReport) = (Time.GetTimestamp(), ProgressInterval);
         while (true)
         {
             // The only upgraded node may be restarting, so a cluster without one is worth another try as well.
@@ -142,7 +142,7 @@ internal static class WaitCommand
                 reasons = failure.Message;
             }
 
-            var elapsed = time.GetElapsedTime(started);
+            var elapsed = Time.GetElapsedTime(started);
             if (elapsed >= timeout) return (code, reasons);
             if (elapsed >= nextReport)
             {
@@ -150,7 +150,7 @@ internal static class WaitCommand
                 nextReport = elapsed + ProgressInterval;
             }
 
-            await Task.Delay(SafetyClient.PollInterval, time, cancel);
+            await Task.Delay(SafetyClient.PollInterval, Time, cancel);
         }
     }
 }

@@ -136,8 +136,9 @@ internal static class WatchCommand
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         var watching = watch(stop.Token);
+        using var polls = new PeriodicTimer(OutputPollInterval, Time);
         while (!watching.IsCompleted && !terminal.IsOutputClosed())
-            await Task.WhenAny(watching, Task.Delay(OutputPollInterval, CancellationToken.None));
+            await Task.WhenAny(watching, polls.WaitForNextTickAsync(CancellationToken.None).AsTask());
         if (watching.IsCompleted)
         {
             await watching;

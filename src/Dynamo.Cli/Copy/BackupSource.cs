@@ -63,7 +63,7 @@ internal sealed class BackupSource : ICopySource
         {
             var stale = coverage.CountStale(i);
             yield return FormattableString.Invariant($"{manifest.Node}: backup taken {manifest.TakenAt:u}, ")
-                + $"{Age(DateTime.UtcNow - manifest.TakenAt)} ago"
+                + $"{Age(Time.GetUtcNow().UtcDateTime - manifest.TakenAt)} ago"
                 + (stale > 0 ? $"; stale in {stale} of {coverage.Partitions} partitions" : "")
                 + (_backups.Infos[i].IsRefilling ? "; incomplete, because the node was still refilling" : "");
         }
@@ -195,5 +195,5 @@ internal sealed class BackupSource : ICopySource
 /// <summary>The local time, by which a copy judges expiry and numbers its runs.</summary>
 internal static class CopyClock
 {
-    public static Instant Now => new((DateTime.UtcNow - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
+    public static Instant Now => new((Time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Dynamo.Cli.Copy.Tables;
 using Dynamo.Core;
 
@@ -78,7 +77,7 @@ internal enum MissingKeys
 internal sealed class KeyRateLimit(int? perSecond)
 {
     private readonly Lock _lock = new();
-    private readonly long _started = Stopwatch.GetTimestamp();
+    private readonly long _started = Time.GetTimestamp();
     private TimeSpan _next;
 
     /// <summary>Waits until a batch of keys may proceed.</summary>
@@ -87,10 +86,10 @@ internal sealed class KeyRateLimit(int? perSecond)
         if (perSecond is not { } rate || keys == 0) return Task.CompletedTask;
         lock (_lock)
         {
-            var now = Stopwatch.GetElapsedTime(_started);
+            var now = Time.GetElapsedTime(_started);
             var turn = _next > now ? _next : now;
             _next = turn + TimeSpan.FromSeconds((double)keys / rate);
-            return Task.Delay(turn - now, cancel);
+            return Task.Delay(turn - now, Time, cancel);
         }
     }
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using Dynamo.Core;
 
@@ -13,7 +12,7 @@ internal sealed class CopyReport(Terminal terminal, bool isJson, bool isDryRun)
     private readonly Lock _lock = new();
     private readonly TimeSpan _interval = TimeSpan.FromSeconds(terminal.IsInteractive ? 0.5 : 30);
     private readonly List<CopyTally> _finished = [];
-    private long _refreshed = Stopwatch.GetTimestamp();
+    private long _refreshed = Time.GetTimestamp();
     private CopyTally? _current;
     private bool _hasProgressLine;
 
@@ -92,8 +91,8 @@ internal sealed class CopyReport(Terminal terminal, bool isJson, bool isDryRun)
     {
         lock (_lock)
         {
-            if (_current is not { } tally || isJson || Stopwatch.GetElapsedTime(_refreshed) < _interval) return;
-            _refreshed = Stopwatch.GetTimestamp();
+            if (_current is not { } tally || isJson || Time.GetElapsedTime(_refreshed) < _interval) return;
+            _refreshed = Time.GetTimestamp();
             Progress($"{Name(tally)}: {Count(tally.Keys, Noun)} so far"
                 + (tally.IsVerification ? "" : $", {Number(tally.Brought)} {Verb}"));
         }

@@ -197,7 +197,7 @@ internal static class SourceRetries
             var left = Enumerable.Range(0, responses.Length)
                 .Where(i => responses[i].Status == ReadStatus.Unavailable).ToList();
             if (left.Count == 0) break;
-            await Task.Delay(TimeSpan.FromSeconds(pause), cancel);
+            await Task.Delay(TimeSpan.FromSeconds(pause), Time, cancel);
             var retried = await source.Read(left.ConvertAll(i => requests[i]), stamp, cancel);
             foreach (var (i, response) in left.Zip(retried)) responses[i] = response;
         }

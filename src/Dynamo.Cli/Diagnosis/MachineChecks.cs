@@ -152,8 +152,7 @@ internal static class MachineChecks
     {
         var at = address.LastIndexOf(':');
         if (at < 0 || !int.TryParse(address[(at + 1)..], out var port)) return Finding.Warn("member", $"{name} has no address.", "");
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(ConnectTimeout);
+        using var limit = TimeoutAfter(ConnectTimeout, cancel);
         try
         {
             using var socket = new TcpClient();

@@ -54,7 +54,7 @@ internal sealed class BucketWatcher(NodeClient node, string path, Func<WatchLine
                 Interrupt($"The node sent nothing for {IdleTimeout.TotalSeconds} seconds.");
             }
 
-            await Task.Delay(_delay, cancel);
+            await Task.Delay(_delay, Time, cancel);
             _delay = _delay * 2 < MaxDelay ? _delay * 2 : MaxDelay;
         }
     }

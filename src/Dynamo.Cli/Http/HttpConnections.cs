@@ -28,8 +28,7 @@ internal static class HttpConnections
     private static async ValueTask<Stream> Connect(
         SocketsHttpConnectionContext context, int seconds, CancellationToken cancel)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(TimeSpan.FromSeconds(seconds));
+        using var limit = TimeoutAfter(TimeSpan.FromSeconds(seconds), cancel);
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {

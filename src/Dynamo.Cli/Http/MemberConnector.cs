@@ -30,7 +30,6 @@ internal sealed class MemberConnector(NodeClient firstNode, string? self, string
             {
                 Expected = new ExpectedNode(name, cluster),
                 Advice = "If it is up, this machine cannot reach it.",
-                Time = firstNode.Time,
             };
             try
             {

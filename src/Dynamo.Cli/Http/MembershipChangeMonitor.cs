@@ -47,7 +47,7 @@ internal sealed class MembershipChangeMonitor(NodeClient committer, NodeAccess? 
             onProgress(statuses);
             if (membership.Next is null && statuses.All(static status => status.Step != "leaving" && (status.IsSettled || status.Step == "silent"))
                 && membership.Nodes.All(static row => row.Step != "leaving")) return;
-            await Task.Delay(polls < QuickPolls ? PollInterval : LongPollInterval, committer.Time, cancel);
+            await Task.Delay(polls < QuickPolls ? PollInterval : LongPollInterval, Time, cancel);
         }
     }
 
@@ -87,7 +87,7 @@ internal sealed class MembershipChangeMonitor(NodeClient committer, NodeAccess? 
     // A node that is busy with the change may shed this request.
     private async Task<T> QueryCommitter<T>(CancellationToken cancel)
     {
-        var started = committer.Time.GetTimestamp();
+        var started = Time.GetTimestamp();
         while (true)
         {
             try
@@ -95,9 +95,9 @@ internal sealed class MembershipChangeMonitor(NodeClient committer, NodeAccess? 
                 return await committer.Json<T>(ClusterCommand.Path, cancel);
             }
             catch (CommandFailure failure) when (failure.ExitCode == ExitCode.Unavailable
-                && committer.Time.GetElapsedTime(started) < GroupWait.SurveyTimeout)
+                && Time.GetElapsedTime(started) < GroupWait.SurveyTimeout)
             {
-                await Task.Delay(PollInterval, committer.Time, cancel);
+                await Task.Delay(PollInterval, Time, cancel);
             }
         }
     }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
@@ -56,9 +55,6 @@ internal sealed class NodeClient : IDisposable
 
     /// <summary>The credentials in use, including a password from the URL.</summary>
     public NodeAccess Access { get; }
-
-    /// <summary>The clock for the pauses and deadlines of polling. Requests time out in real time.</summary>
-    public TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <summary>The node that must respond; null to accept any.</summary>
     public ExpectedNode? Expected { get; init; }
@@ -211,11 +207,8 @@ internal sealed class NodeClient : IDisposable
         return response;
     }
 
-    /// <inheritdoc cref="TableClient"/>
-    public TableClient Tables => new($"{Url}", CallTables);
-
     /// <summary>Sends a call in the DynamoDB protocol, and returns the response without checking its status.</summary>
-    private async Task<HttpResponseMessage> CallTables(string target, JsonObject body, CancellationToken cancel)
+    public async Task<HttpResponseMessage> CallTables(string target, JsonObject body, CancellationToken cancel)
     {
         using var request = Request(HttpMethod.Post, "/admin/dynamodb");
         request.Headers.Add("X-Amz-Target", target);
@@ -335,7 +328,8 @@ internal sealed class NodeClient : IDisposable
 
     private async Task<HttpResponseMessage> Send(HttpRequestMessage request, CancellationToken cancel)
     {
-        var started = Stopwatch.GetTimestamp();
+        // HttpClient's timeouts are in real time.
+        var started = TimeProvider.System.GetTimestamp();
         try
         {
             var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel);
@@ -362,7 +356,7 @@ internal sealed class NodeClient : IDisposable
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
             // Both timeouts throw the same exception, so only the elapsed time distinguishes them.
-            var isConnectTimeout = Stopwatch.GetElapsedTime(started) < _http.Timeout - TimerTolerance;
+            var isConnectTimeout = TimeProvider.System.GetElapsedTime(started) < _http.Timeout - TimerTolerance;
             throw new CommandFailure(
                 ExitCode.Unreachable,
                 isConnectTimeout

@@ -91,11 +91,11 @@ internal sealed class NodeRepair(MemberResponse member, MemberConnector members)
         if (Error is not null || Scrub is not { CorruptLeft: > 0 }) return;
         await Query(async node =>
         {
-            var progressAt = node.Time.GetTimestamp();
-            while (Scrub?.CorruptLeft is > 0 and var left && node.Time.GetElapsedTime(progressAt) < RowRepairTimeout)
+            var progressAt = Time.GetTimestamp();
+            while (Scrub?.CorruptLeft is > 0 and var left && Time.GetElapsedTime(progressAt) < RowRepairTimeout)
             {
                 await Poll(node, cancel);
-                if (Scrub?.CorruptLeft < left) progressAt = node.Time.GetTimestamp();
+                if (Scrub?.CorruptLeft < left) progressAt = Time.GetTimestamp();
             }
 
             if (Scrub?.CorruptLeft > 0) Code = ExitCode.Failure;
@@ -104,8 +104,8 @@ internal sealed class NodeRepair(MemberResponse member, MemberConnector members)
 
     private async Task Poll(NodeClient node, CancellationToken cancel)
     {
-        await Task.Delay(PollInterval, node.Time, cancel);
-        var retry = new TransientRetry(MaxBackoff) { Time = node.Time };
+        await Task.Delay(PollInterval, Time, cancel);
+        var retry = new TransientRetry(MaxBackoff);
         Update(await retry.Try(attempt => node.Json<RepairStatusResponse>("/admin/repair", attempt), cancel));
     }
 

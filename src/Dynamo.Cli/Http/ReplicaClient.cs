@@ -34,16 +34,16 @@ internal sealed class ReplicaClient(NodeClient node)
     /// <summary>Waits until the peers of some tables have every earlier write, or until the timeout.</summary>
     public async Task<TableBarrier[]> Wait(string[] tables, TimeSpan timeout, CancellationToken cancel)
     {
-        var (results, began) = (new TableBarrier[tables.Length], node.Time.GetTimestamp());
+        var (results, began) = (new TableBarrier[tables.Length], Time.GetTimestamp());
         var options = new ParallelOptions { MaxDegreeOfParallelism = ParallelTables, CancellationToken = cancel };
         await Parallel.ForAsync(0, tables.Length, options, async (i, token) =>
-            results[i] = await Wait(tables[i], () => node.Time.GetElapsedTime(began) >= timeout, token));
+            results[i] = await Wait(tables[i], () => Time.GetElapsedTime(began) >= timeout, token));
         return results;
     }
 
     private async Task<TableBarrier> Wait(string table, Func<bool> isLate, CancellationToken cancel)
     {
-        for (ReplicaBarrier? barrier = null; ; await Task.Delay(PollInterval, node.Time, cancel))
+        for (ReplicaBarrier? barrier = null; ; await Task.Delay(PollInterval, Time, cancel))
         {
             try
             {

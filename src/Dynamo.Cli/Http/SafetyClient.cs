@@ -62,21 +62,21 @@ internal sealed class SafetyClient(NodeClient node, NodeAccess? access)
     /// <remarks>It repeats the survey only while waiting can help, which it cannot once an operator has to act.</remarks>
     public async Task<IReadOnlyList<SafetyFinding>?> Problems(CancellationToken cancel)
     {
-        var started = node.Time.GetTimestamp();
+        var started = Time.GetTimestamp();
         for (var (lastVerified, isFirst) = (started, true); ; isFirst = false)
         {
-            if (!isFirst) await Task.Delay(PollInterval, node.Time, cancel);
+            if (!isFirst) await Task.Delay(PollInterval, Time, cancel);
             var problems = await Survey(cancel);
 
             // A survey fails for a moment if the node sheds load or its ring changes.
             if (problems?.Any(static problem => problem.Is(SafetyProblemKind.Unverified)) != true)
-                lastVerified = node.Time.GetTimestamp();
-            else if (node.Time.GetElapsedTime(lastVerified) < SettlingTime) continue;
+                lastVerified = Time.GetTimestamp();
+            else if (Time.GetElapsedTime(lastVerified) < SettlingTime) continue;
 
             if (problems is null || problems.Any(static problem => problem.NeedsOperator)
                 || problems.All(static problem =>
                     problem.Is(SafetyProblemKind.NoRedundancy) || problem.Is(SafetyProblemKind.NoContacts))
-                || node.Time.GetElapsedTime(started) >= SettlingTime) return problems;
+                || Time.GetElapsedTime(started) >= SettlingTime) return problems;
         }
     }
 
@@ -87,7 +87,7 @@ internal sealed class SafetyClient(NodeClient node, NodeAccess? access)
     public async Task<IReadOnlyList<SafetyFinding>> AwaitGroups(
         Func<string, bool> concerns, Action<string> onWaiting, CancellationToken cancel)
     {
-        var (wait, started) = (new GroupWait(concerns, onWaiting), node.Time.GetTimestamp());
+        var (wait, started) = (new GroupWait(concerns, onWaiting), Time.GetTimestamp());
         while (true)
         {
             IReadOnlyList<SafetyFinding> problems;
@@ -100,9 +100,9 @@ internal sealed class SafetyClient(NodeClient node, NodeAccess? access)
                 problems = [Unverified(failure)];
             }
 
-            var elapsed = node.Time.GetElapsedTime(started);
+            var elapsed = Time.GetElapsedTime(started);
             if (wait.OnSurvey(problems, elapsed) is { } remaining) return remaining;
-            await Task.Delay(elapsed < SettlingTime ? PollInterval : LongPollInterval, node.Time, cancel);
+            await Task.Delay(elapsed < SettlingTime ? PollInterval : LongPollInterval, Time, cancel);
         }
     }
 

@@ -18,7 +18,7 @@ internal static class ServerSentEvents
         Stream body, TimeSpan idleTimeout, [EnumeratorCancellation] CancellationToken cancel)
     {
         using var reader = new StreamReader(body);
-        using var idle = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        using var idle = TimeoutAfter(idleTimeout, cancel);
         ServerSentEvent empty = new("", "", null), block = empty;
         while (true)
         {

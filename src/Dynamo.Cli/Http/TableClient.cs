@@ -88,7 +88,7 @@ internal sealed class TableClient(
             var isFromApi = WrongEndpoint is not null || response.Headers.Contains("x-amzn-RequestId");
             if (!isFromApi && prefix != DynamoDbPrefix) await response.EnsureSuccess(cancel);
             var (status, stream) = (response.StatusCode, await response.Content.ReadAsStreamAsync(cancel));
-            var body = Encoding.UTF8.GetString((await stream.ReadToEnd(IdleTimeout, TimeProvider.System, cancel)).Span);
+            var body = Encoding.UTF8.GetString((await stream.ReadToEnd(IdleTimeout, Time, cancel)).Span);
             if (!isFromApi) throw Failure(status, null, $"Status {(int)status} from {address}: {body}");
             var isJson = WrongEndpoint is null || body.AsSpan().TrimStart() is ['{', ..];
             var json = JsonElement.Parse(isJson ? body : "{}", SdkItems.ParseOptions);
@@ -127,5 +127,14 @@ internal sealed class TableClient(
             MayHaveBeenReceived = isServerError && code != "ServiceUnavailable",
             ErrorCode = code,
         };
+    }
+}
+
+internal static class NodeTables
+{
+    extension(NodeClient node)
+    {
+        /// <inheritdoc cref="TableClient"/>
+        public TableClient Tables => new($"{node.Url}", node.CallTables);
     }
 }

@@ -7,9 +7,6 @@ internal sealed class TransientRetry(TimeSpan maxBackoff, TimeSpan? attemptTimeo
 {
     private static readonly TimeSpan InitialDelay = TimeSpan.FromMilliseconds(100), MaxDelay = TimeSpan.FromSeconds(5), DefaultAttemptTimeout = TimeSpan.FromMinutes(2);
 
-    /// <summary>The clock of the backoff. An attempt's timeout is always in real time.</summary>
-    public TimeProvider Time { get; init; } = TimeProvider.System;
-
     /// <summary>Returns the result of the first successful attempt.</summary>
     /// <exception cref="CommandFailure">The error is permanent, or every attempt failed.</exception>
     public async Task<T> Try<T>(Func<CancellationToken, Task<T>> work, CancellationToken cancel)
@@ -17,8 +14,7 @@ internal sealed class TransientRetry(TimeSpan maxBackoff, TimeSpan? attemptTimeo
         var wait = InitialDelay;
         for (var waited = TimeSpan.Zero; ; waited += wait, wait = wait * 2 > MaxDelay ? MaxDelay : wait * 2)
         {
-            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-            timeout.CancelAfter(attemptTimeout ?? DefaultAttemptTimeout);
+            using var timeout = TimeoutAfter(attemptTimeout ?? DefaultAttemptTimeout, cancel);
             try
             {
                 return await work(timeout.Token);

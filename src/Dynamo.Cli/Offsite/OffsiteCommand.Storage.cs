@@ -104,7 +104,7 @@ internal sealed partial class OffsiteCommand
                     ?? throw new CommandFailure(ExitCode.Failure, $"There is no timeline {id}.");
                 var written = old.Newest ?? await location.Store.List($"{id}/", cancel)
                     .Select(static found => found.Modified).DefaultIfEmpty().MaxAsync(cancellationToken: cancel);
-                if (DateTimeOffset.UtcNow - written < InUseFor)
+                if (Time.GetUtcNow() - written < InUseFor)
                     throw new CommandFailure(ExitCode.Failure, $"A cluster has written to {id} within the last hour.");
                 if ((old.Newest is not null && !all.Exists(other => other.NewestComplete > old.Newest))
                     || (old.Images is [.., var last] && !all.Exists(other => other.Images.LastOrDefault() > last)))
@@ -155,7 +155,7 @@ internal sealed partial class OffsiteCommand
                     throw new CommandFailure(ExitCode.Usage, "This cannot be undone, so it needs --force.");
 
                 // A mistyped year, or a local time without its offset, would leave only the newest restore point.
-                var now = DateTimeOffset.UtcNow;
+                var now = Time.GetUtcNow();
                 if (parse.GetValue(before) > now)
                     throw new CommandFailure(
                         ExitCode.Usage, $"--before is in the future. The time is now {OffsiteCommit.Show(now)}.");

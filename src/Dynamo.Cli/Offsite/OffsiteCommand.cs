@@ -173,7 +173,7 @@ internal sealed partial class OffsiteCommand(Session session)
         session.Bind(command, async (parse, node, cancel) =>
         {
             var begun = await node.Tables.Offsite<OffsiteSummary>("CheckOffsite", cancel);
-            var began = node.Time.GetTimestamp();
+            var began = Time.GetTimestamp();
             while (true)
             {
                 var status = await node.Tables.Offsite<OffsiteSummary>("DescribeOffsite", cancel);
@@ -181,13 +181,13 @@ internal sealed partial class OffsiteCommand(Session session)
                     throw new CommandFailure(
                         ExitCode.Failure, "The backups were stopped or restarted. Check with 'dynamo offsite'.");
                 if (status.Covers(begun)) return Print(parse, status, status.Lines);
-                if (node.Time.GetElapsedTime(began).TotalSeconds >= parse.GetValue(timeout))
+                if (Time.GetElapsedTime(began).TotalSeconds >= parse.GetValue(timeout))
                 {
                     Print(parse, status, [.. status.Lines, status.Problem]);
                     throw new CommandFailure(ExitCode.Failure, "Timed out: recent writes are NOT protected yet.");
                 }
 
-                await Task.Delay(PollEvery, node.Time, cancel);
+                await Task.Delay(PollEvery, Time, cancel);
             }
         });
         return command;
@@ -277,7 +277,7 @@ internal sealed partial class OffsiteCommand(Session session)
     {
         while (!state.HasEnded())
         {
-            await Task.Delay(PollEvery, node.Time, cancel);
+            await Task.Delay(PollEvery, Time, cancel);
             var next = await node.Tables.Offsite<OffsiteRestoreState>("DescribeOffsiteRestore", cancel);
             if (next?.Request.Id != state.Request.Id)
                 throw new CommandFailure(ExitCode.Failure, "The result is unknown, because another restore has begun.");

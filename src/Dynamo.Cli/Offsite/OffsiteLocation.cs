@@ -16,7 +16,7 @@ internal sealed class OffsiteLocation : IDisposable
         var s3 = S3Settings.FromEnvironment(terminal.Variable, out var error);
         if (location.Bucket is not null && s3 is null) throw new CommandFailure(ExitCode.Usage, error!);
         _keys = KeyFile.Read(keyFile ?? terminal.Variable("DYNAMO_OFFSITE_KEY_FILE"));
-        _storage = new ObjectStorage(s3, TimeProvider.System);
+        _storage = new ObjectStorage(s3, Time);
         Store = _storage.Open(location);
     }
 

@@ -90,7 +90,7 @@ internal sealed class TableWatcher(
         var (delay, isInterrupted) = (TimeSpan.Zero, false);
         while (iterators.OfType<string>().ToList() is { Count: > 0 } open)
         {
-            await Task.Delay(delay, cancel);
+            await Task.Delay(delay, Time, cancel);
             var pages = await Task.WhenAll(open.Select(iterator => Read(iterator, cancel)));
             if (isInterrupted && Array.TrueForAll(pages, static page => page.Error is null))
             {

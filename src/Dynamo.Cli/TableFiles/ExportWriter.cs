@@ -41,7 +41,7 @@ internal static class ExportWriter
         string directory, TableDefinition table, IAsyncEnumerable<Item> items, CancellationToken cancel)
     {
         var marker = Path.Combine(PrivateFiles.CreateDirectory(directory), MarkerName);
-        var started = DateTimeOffset.UtcNow;
+        var started = Time.GetUtcNow();
         if (!File.Exists(marker) && Directory.EnumerateFileSystemEntries(directory).Any())
             throw new CommandFailure(ExitCode.Failure, $"{directory} is not empty. Name another directory.");
         await using (PrivateFiles.Open(marker, FileMode.OpenOrCreate))
@@ -56,7 +56,7 @@ internal static class ExportWriter
                 Path.Combine(directory, ExportManifest.DefinitionName),
                 TableCodec.Encode(table with { Replicas = null, Triggers = [] }).Body.ToArray());
             var id = $"{started.ToUnixTimeMilliseconds():D14}-00000000";
-            var summary = ExportManifest.Summary(table.Arn, table.Id, id, started, DateTimeOffset.UtcNow, files);
+            var summary = ExportManifest.Summary(table.Arn, table.Id, id, started, Time.GetUtcNow(), files);
             foreach (var (name, text) in ExportManifest.Of(summary, files))
                 PrivateFiles.WriteAllBytes(Path.Combine(directory, name), text);
         }

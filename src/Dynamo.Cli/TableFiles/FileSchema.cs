@@ -16,7 +16,7 @@ internal sealed class FileSchema
         try
         {
             var request = new FileSchema().Request(Member(schema, "Table") ?? schema, name);
-            return TableCreation.Read(new RequestReader(request)) with { CreatedAt = DateTimeOffset.UtcNow };
+            return TableCreation.Read(new RequestReader(request)) with { CreatedAt = Time.GetUtcNow() };
         }
         catch (Exception error) when (error is ApiException or InvalidOperationException or JsonException)
         {

@@ -37,7 +37,7 @@ internal sealed class AkkaUp(string program, UpOptions options, UpOutput output)
                     $"{string.Join(" and ", newcomers)} {(newcomers.Count == 1 ? "is not a member" : "are not members")} yet. To add {(newcomers.Count == 1 ? "it" : "them")}: "
                     + $"{string.Join(", ", newcomers.Select(static name => $"'dynamo cluster join {name}'"))}, then 'dynamo cluster commit --wait'.");
             var allEnded = Task.WhenAll(_nodes.Select(n => n.Process.Exited));
-            await Task.WhenAny(allEnded, Task.Delay(Timeout.Infinite, stop));
+            await Task.WhenAny(allEnded, Task.Delay(Timeout.InfiniteTimeSpan, Time, stop));
             if (allEnded.IsCompleted && !stop.IsCancellationRequested) output.PrintError("Every node has exited.");
         }
 
@@ -75,13 +75,15 @@ internal sealed class AkkaUp(string program, UpOptions options, UpOutput output)
             IsNewCluster = options.Existing is null,
         };
         var ready = readiness.Wait(waiting.Token);
-        var (stallDetector, clock, isStalled) = (new StartupStallDetector(StallTimeout), Stopwatch.StartNew(), false);
+        var (stallDetector, began, isStalled) = (new StartupStallDetector(StallTimeout), Time.GetTimestamp(), false);
         // If a node exits during startup, the cluster can never become ready.
         List<Task> ends = [ready, .. _nodes.Select(n => n.Process.Exited)];
         Task first;
-        while (!ends.Contains(first = await Task.WhenAny([.. ends, Task.Delay(ProgressInterval, stop)])) && !stop.IsCancellationRequested && !isStalled)
+        while (!ends.Contains(first = await Task.WhenAny([.. ends, Task.Delay(ProgressInterval, Time, stop)]))
+            && !stop.IsCancellationRequested && !isStalled)
         {
-            isStalled = stallDetector.IsStalled(clock.Elapsed, readiness.Missing, ProcessorTime(readiness.Unresponsive));
+            isStalled = stallDetector.IsStalled(
+                Time.GetElapsedTime(began), readiness.Missing, ProcessorTime(readiness.Unresponsive));
             if (!isStalled) output.PrintError($"Still waiting: {readiness.Missing}.");
         }
 

@@ -23,7 +23,7 @@ internal static class EmbeddedUp
             await new Readiness([.. nodes.Select(static node => (node.Name, node.Url))], []).Wait(stop);
             var dynamoDb = nodes.Select(node => cluster[node.Name].DynamoDbUrl).Where(static url => url.Length > 0);
             output.Ready("embedded", options, nodes, [.. dynamoDb]);
-            await Task.Delay(Timeout.Infinite, stop);
+            await Task.Delay(Timeout.InfiniteTimeSpan, Time, stop);
         }
         catch (OperationCanceledException)
         {
@@ -89,5 +89,5 @@ internal sealed class EventFile
     }
 
     /// <summary>Appends an event as one line.</summary>
-    public void Add(NodeEvent nodeEvent) => _log.Add(EventText.Line(LogFormat.Text, DateTime.UtcNow, nodeEvent));
+    public void Add(NodeEvent nodeEvent) => _log.Add(EventText.Line(LogFormat.Text, Time.GetUtcNow().UtcDateTime, nodeEvent));
 }

@@ -94,7 +94,7 @@ internal sealed class NodeProcess : IAsyncDisposable
         Signals.Terminate(_process);
         try
         {
-            return await Exited.WaitAsync(limit);
+            return await Exited.WaitAsync(limit, Time);
         }
         catch (TimeoutException)
         {

@@ -70,7 +70,7 @@ internal sealed class DynamoAdmin(
     private async Task<BucketProperties> Retry(
         string bucket, Func<Task<Outcome>> attempt, CancellationToken cancellationToken)
     {
-        var call = new Call(_timeout);
+        var call = new Call(_timeout, options.Time);
         while (true)
         {
             var outcome = await attempt().ConfigureAwait(false);

@@ -17,7 +17,7 @@ public sealed partial class DynamoClient : IDynamoClient
     public async Task<DynamoEntry<T>> ReadEntryAsync<T>(
         string bucket, string key, ReadOptions? options = null, CancellationToken cancellationToken = default)
     {
-        var (get, call) = (options?.ToGetOptions() ?? GetOptions.None, new Call(options?.Timeout ?? Timeout));
+        var (get, call) = (options?.ToGetOptions() ?? GetOptions.None, new Call(options?.Timeout ?? Timeout, Time));
         return ToEntry<T>(await ReadOrThrow(KeyIn(bucket, key), get, call, cancellationToken).ConfigureAwait(false));
     }
 

@@ -48,7 +48,7 @@ public sealed partial class DynamoClient
     // Returns whether the object was rewritten.
     private async Task<bool> Reindex<T>(Key key, CancellationToken cancellationToken)
     {
-        var call = new Call(Timeout);
+        var call = new Call(Timeout, Time);
         var canMerge = _resolvers.TryGetValue(key.Bucket, out var resolver) && !Merging.KeepsLatest(resolver);
         using var updateLock = await _updateLocks.Acquire(key, call.Remaining / 2, cancellationToken)
             .ConfigureAwait(false);

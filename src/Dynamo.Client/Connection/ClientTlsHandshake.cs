@@ -50,7 +50,8 @@ internal sealed class ClientTlsHandshake
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("CN=dynamo-client", key, HashAlgorithmName.SHA256);
-        var now = DateTimeOffset.UtcNow;
+        // The TLS library checks certificates against the real time too.
+        var now = TimeProvider.System.GetUtcNow();
         using var certificate = request.CreateSelfSigned(now.AddDays(-1), now.AddYears(10));
         // Some operating systems do not accept an ephemeral key, so export and reload it.
         return X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), password: null);

@@ -20,7 +20,7 @@ public sealed partial class DynamoClient
         public async Task<LockState> Read(CancellationToken cancellationToken)
         {
             var options = new GetOptions { R = QuorumSize.Quorum, IncludeAge = true };
-            var read = await client.ReadSiblings(key, options, new Call(timeout), cancellationToken)
+            var read = await client.ReadSiblings(key, options, new Call(timeout, client.Time), cancellationToken)
                 .ConfigureAwait(false);
             if (!read.IsConsistent)
                 throw new DynamoException(key, new BadRequest(

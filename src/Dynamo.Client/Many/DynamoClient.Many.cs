@@ -121,7 +121,7 @@ public sealed partial class DynamoClient
         IAsyncEnumerable<(int, WriteAnswer)> Execute(CancellationToken cancel)
         {
             var history = new PutHistory();
-            return new MultiKeyExecutor<Put, WriteAnswer>(puts, ExecuteOne, IsRejection, Timeout)
+            return new MultiKeyExecutor<Put, WriteAnswer>(puts, ExecuteOne, IsRejection, Timeout, Time)
             {
                 KeyOf = static put => put.Key,
             }.Execute(cancel);
@@ -143,7 +143,7 @@ public sealed partial class DynamoClient
         IEnumerable<KeyValuePair<Key, T>> items, WriteRules rules, CancellationToken cancellationToken)
     {
         var executor = new MultiKeyExecutor<KeyValuePair<Key, T>, WriteAnswer>(
-            items, ExecuteOne, IsRejection, rules.Timeout ?? Timeout)
+            items, ExecuteOne, IsRejection, rules.Timeout ?? Timeout, Time)
         {
             KeyOf = static item => item.Key,
         };
@@ -189,7 +189,8 @@ public sealed partial class DynamoClient
     private static bool IsRejection(WriteAnswer write) => write.Outcome is Overloaded;
 
     // The concurrency window must see every overload rejection, so the individual calls do not retry.
-    private Call CallWithoutRetries(TimeSpan? timeout) => new(timeout ?? Timeout) { RetriesOnOverload = false };
+    private Call CallWithoutRetries(TimeSpan? timeout) =>
+        new(timeout ?? Timeout, Time) { RetriesOnOverload = false };
 
     private static bool IsRejection(Exception? error) => error is DynamoException { Outcome: Overloaded };
 
@@ -197,5 +198,6 @@ public sealed partial class DynamoClient
         IEnumerable<TItem> items, Func<TItem, CancellationToken, Task<TResult>> execute, Func<TResult, bool> isRejection,
         TimeSpan? timeout, CancellationToken cancellationToken) =>
         new(
-            new MultiKeyExecutor<TItem, TResult>(items, execute, isRejection, timeout ?? Timeout).Execute, cancellationToken);
+            new MultiKeyExecutor<TItem, TResult>(items, execute, isRejection, timeout ?? Timeout, Time).Execute,
+            cancellationToken);
 }

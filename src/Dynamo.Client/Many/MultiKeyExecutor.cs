@@ -8,13 +8,15 @@ namespace Dynamo.Client;
 /// <param name="execute">Executes the request for an item. It is called again after a rejection.</param>
 /// <param name="isRejection">Returns whether a result is an overload rejection, which had no effect.</param>
 /// <param name="timeout">The time for which a rejected request is retried.</param>
+/// <param name="time">The clock of the retries.</param>
 internal sealed class MultiKeyExecutor<TItem, TResult>(
-    IEnumerable<TItem> items, Func<TItem, CancellationToken, Task<TResult>> execute, Func<TResult, bool> isRejection, TimeSpan timeout)
+    IEnumerable<TItem> items, Func<TItem, CancellationToken, Task<TResult>> execute, Func<TResult, bool> isRejection,
+    TimeSpan timeout, TimeProvider time)
 {
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(500);
 
-    private static TimeSpan Now => TimeSpan.FromMilliseconds(Environment.TickCount64);
+    private TimeSpan Now => time.GetElapsedTime(0);
 
     /// <summary>Returns an item's key, if items with the same key must run in input order; else null.</summary>
     public Func<TItem, object>? KeyOf { get; init; }
@@ -89,7 +91,7 @@ internal sealed class MultiKeyExecutor<TItem, TResult>(
 
     private async Task<TResult> ExecuteAfter(Request request, TimeSpan pause, CancellationToken cancellationToken)
     {
-        if (pause > TimeSpan.Zero) await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
+        if (pause > TimeSpan.Zero) await Task.Delay(pause, time, cancellationToken).ConfigureAwait(false);
         return await execute(request.Item, cancellationToken).ConfigureAwait(false);
     }
 

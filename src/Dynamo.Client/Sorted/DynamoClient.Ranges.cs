@@ -75,7 +75,7 @@ public sealed partial class DynamoClient
 
     private async Task<RangePage> FetchRange(RangeReadRequest request, CancellationToken cancellationToken)
     {
-        var outcome = await new Call(Timeout)
+        var outcome = await new Call(Timeout, Time)
             .Send(Attempt, sendWithQuorumOfOne: null, static _ => false, cancellationToken).ConfigureAwait(false);
         return outcome as RangePage ?? throw new DynamoException(request.Partition, outcome);
 

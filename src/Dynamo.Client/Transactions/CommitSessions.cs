@@ -16,10 +16,10 @@ internal interface ICommitTokens : IDisposable
 
 /// <summary>A pool of sessions, each of which numbers its transactions consecutively. Thread-safe.</summary>
 /// <remarks>A session reuses one transaction record, which saves consensus rounds and leaves fewer rows.</remarks>
-internal sealed class CommitSessions
+internal sealed class CommitSessions(TimeProvider time)
 {
     // The nodes finish the record of an idle session after three seconds, which aborts an attempt that overlaps it.
-    private const int MaxIdleMilliseconds = 2_000;
+    private static readonly TimeSpan MaxIdle = TimeSpan.FromSeconds(2);
 
     // Tokens are scoped to a type. The most recently used session comes first, because its node still has it cached.
     private readonly ConcurrentDictionary<string, ConcurrentStack<Session>> _idle = new(StringComparer.Ordinal);
@@ -28,11 +28,11 @@ internal sealed class CommitSessions
     public ICommitTokens Rent(string type)
     {
         while (_idle.TryGetValue(type, out var idle) && idle.TryPop(out var session))
-            if (Environment.TickCount64 - session.ReturnedAt < MaxIdleMilliseconds) return session;
-        return new Session(this, type);
+            if (time.GetElapsedTime(session.ReturnedAt) < MaxIdle) return session;
+        return new Session(this, type, time);
     }
 
-    private sealed class Session(CommitSessions pool, string type) : ICommitTokens
+    private sealed class Session(CommitSessions pool, string type, TimeProvider time) : ICommitTokens
     {
         private readonly string _name = Guid.NewGuid().ToString("N");
         private long _sequence;
@@ -51,7 +51,7 @@ internal sealed class CommitSessions
         // A session with an unsettled attempt is dropped, because that attempt may still be running.
         public void Dispose()
         {
-            ReturnedAt = Environment.TickCount64;
+            ReturnedAt = time.GetTimestamp();
             if (_isSettled) pool._idle.GetOrAdd(type, static _ => new()).Push(this);
         }
     }

@@ -48,7 +48,7 @@ public sealed partial class DynamoClient
             // A key that the function has deleted starts afresh.
             var read = _changes.TryGetValue(id, out var earlier) && earlier.Value is null ? null
                 : Reads.GetValueOrDefault(id);
-            var kept = read is null ? null : KeptExpiry.Of(read.Outcome)?.TtlAt(DateTimeOffset.UtcNow);
+            var kept = read is null ? null : KeptExpiry.Of(read.Outcome)?.TtlAt(Client.Time.GetUtcNow());
             var updated = Client.ToUpdatedValue(id, value, read is null ? null : ValueOf(read));
             Change(id, updated, ttl ?? defaultTtl ?? kept);
         }

@@ -6,7 +6,7 @@ namespace Dynamo.Client;
 /// <content>Multi-key transactions.</content>
 public sealed partial class DynamoClient
 {
-    private readonly CommitSessions _sessions = new();
+    private readonly CommitSessions _sessions;
 
     /// <inheritdoc/>
     public async Task<IDynamoSnapshot> ReadTogetherAsync(
@@ -111,7 +111,7 @@ public sealed partial class DynamoClient
     private async Task<Dictionary<Key, ReadAnswer>> ReadTogether(
         ImmutableArray<Key> keys, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var outcome = await new Call(timeout)
+        var outcome = await new Call(timeout, Time)
             .Send(Attempt, sendWithQuorumOfOne: null, static _ => false, cancellationToken).ConfigureAwait(false);
         if (outcome is not KeySnapshot snapshot) throw new DynamoException(keys[0], outcome);
         return keys.Zip(snapshot.Values, static (key, value) => new ReadAnswer(key, value))
@@ -128,7 +128,7 @@ public sealed partial class DynamoClient
         if (timeout < CallPlan.MinTimeout || timeout > TimeSpan.FromHours(1))
             throw new DynamoException(key, new BadRequest("The timeout must be 1 millisecond to 1 hour."));
         return new TransactionCall(
-            timeout, (request, cancel) => Send("commit", key, new AsyncRequest(request), cancel), TimeProvider.System);
+            timeout, (request, cancel) => Send("commit", key, new AsyncRequest(request), cancel), Time);
     }
 
     private ICommitTokens RentSession(Key key) => _sessions.Rent(TypedBucket.TypeOf(key.Bucket));

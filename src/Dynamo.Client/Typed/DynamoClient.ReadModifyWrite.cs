@@ -12,7 +12,7 @@ public sealed partial class DynamoClient
     // Above this many siblings, other writers are merging them too, so it pays to back off and read again.
     private const int ContendedSiblingCount = 4;
 
-    private Call CallFor(WriteRules rules) => new(rules.Timeout ?? Timeout);
+    private Call CallFor(WriteRules rules) => new(rules.Timeout ?? Timeout, Time);
 
     // Replaces or deletes the current versions without deserializing them, so that a malformed one can be replaced too.
     // Returns null if there was nothing to delete.
@@ -89,7 +89,7 @@ public sealed partial class DynamoClient
 
             if (siblings.All(sibling => value.Equals(sibling.Value))) break;
             var write = rules.Update(value, basis);
-            var options = write.Options with { Timeout = call.Remaining, Ttl = write.TtlAt(DateTimeOffset.UtcNow) };
+            var options = write.Options with { Timeout = call.Remaining, Ttl = write.TtlAt(Time.GetUtcNow()) };
             written = await Put(key, value, context, options).ConfigureAwait(false);
         }
 
@@ -183,7 +183,7 @@ public sealed partial class DynamoClient
 
         Task<Outcome> Attempt(PutOptions attempt)
         {
-            attempt = attempt with { Ttl = write.TtlAt(DateTimeOffset.UtcNow) };
+            attempt = attempt with { Ttl = write.TtlAt(Time.GetUtcNow()) };
             ClientRequest request = write.Value is null
                 ? new DeleteRequest(key, context, attempt, GetOptions.None)
                 : new PutRequest(key, context, write.Value, attempt);

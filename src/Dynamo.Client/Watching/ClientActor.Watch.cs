@@ -17,7 +17,8 @@ internal sealed partial class ClientActor
         }
 
         var poller = WatchPoller.Of(Self, _asyncRequests, _sharedPolls, _status, _log);
-        Context.ActorOf(Props.Create(() => new SubscriptionActor(watch, subscriber, poller)).WithDeploy(Deploy.Local));
+        var props = Props.Create(() => new SubscriptionActor(watch, subscriber, poller, _options.Time));
+        Context.ActorOf(props.WithDeploy(Deploy.Local));
     }
 
     private void OnUnwatch(UnwatchBucket unwatch)

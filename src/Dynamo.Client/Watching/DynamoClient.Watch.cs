@@ -10,5 +10,5 @@ public sealed partial class DynamoClient
         string bucket, string? prefix = null, string? cursor = null, CancellationToken cancellationToken = default) =>
         WatchStream.ReadAsync(
             () => WatchPoller.Of(Actor, _asyncRequests, _sharedPolls, _status, _log).Poll,
-            bucket, prefix, cursor, cancellationToken);
+            bucket, prefix, cursor, Time, cancellationToken);
 }

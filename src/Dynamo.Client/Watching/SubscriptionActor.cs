@@ -14,11 +14,11 @@ internal sealed class SubscriptionActor : UntypedActor
     private readonly IAsyncEnumerator<WatchEvent> _events;
     private State _state;
 
-    public SubscriptionActor(WatchBucket subscription, IActorRef subscriber, WatchPoller poller)
+    public SubscriptionActor(WatchBucket subscription, IActorRef subscriber, WatchPoller poller, TimeProvider time)
     {
         (_subscription, _subscriber) = (subscription, subscriber);
         _events = WatchStream
-            .ReadAsync(() => poller.Poll, subscription.Bucket, subscription.Prefix, subscription.Cursor, default)
+            .ReadAsync(() => poller.Poll, subscription.Bucket, subscription.Prefix, subscription.Cursor, time, default)
             .GetAsyncEnumerator(_stopping.Token);
     }
 

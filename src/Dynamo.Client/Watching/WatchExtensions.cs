@@ -21,7 +21,8 @@ public static class WatchExtensions
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(client);
-        return ReadEach<T>(client.WatchAsync(bucket, prefix, cursor, cancellationToken), Read, cancellationToken);
+        return ReadEach<T>(
+            client, client.WatchAsync(bucket, prefix, cursor, cancellationToken), Read, cancellationToken);
 
         async Task<WatchedValue<T>> Read(WatchEvent change, CancellationToken token)
         {
@@ -46,27 +47,30 @@ public static class WatchExtensions
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(read);
-        return ReadEach<T>(client.WatchAsync(bucket, prefix, cursor, cancellationToken), Read, cancellationToken);
+        return ReadEach<T>(
+            client, client.WatchAsync(bucket, prefix, cursor, cancellationToken), Read, cancellationToken);
 
         async Task<WatchedValue<T>> Read(WatchEvent change, CancellationToken token) =>
             new(change.Kind, change.Key, await read(change.Key, Majority, token).ConfigureAwait(false), change.Cursor);
     }
 
     private static async IAsyncEnumerable<WatchedValue<T>> ReadEach<T>(
-        IAsyncEnumerable<WatchEvent> changes, Func<WatchEvent, CancellationToken, Task<WatchedValue<T>>> read,
+        IDynamoClient client, IAsyncEnumerable<WatchEvent> changes,
+        Func<WatchEvent, CancellationToken, Task<WatchedValue<T>>> read,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
+        var time = (client as DynamoClient)?.Time ?? TimeProvider.System;
         await foreach (var change in changes.WithCancellation(cancellationToken).ConfigureAwait(false))
         {
             if (change.Kind != WatchEventKind.Changed)
                 yield return new WatchedValue<T>(change.Kind, "", default, change.Cursor) { Exists = false };
             else if (Utf8.IsValid(change.KeyBytes.Span))
-                yield return await Retry(() => read(change, cancellationToken), cancellationToken)
+                yield return await Retry(() => read(change, cancellationToken), time, cancellationToken)
                     .ConfigureAwait(false);
         }
     }
 
-    private static async Task<T> Retry<T>(Func<Task<T>> read, CancellationToken cancellationToken)
+    private static async Task<T> Retry<T>(Func<Task<T>> read, TimeProvider time, CancellationToken cancellationToken)
     {
         for (var delay = MinRetryDelayMs; ; delay = Math.Min(2 * delay, MaxRetryDelayMs))
         {
@@ -80,7 +84,7 @@ public static class WatchExtensions
                     ReferenceEquals(failure.Outcome, RequestRouter.Stopped), typeof(DynamoClient));
             }
 
-            await Task.Delay(delay, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(TimeSpan.FromMilliseconds(delay), time, cancellationToken).ConfigureAwait(false);
         }
     }
 }

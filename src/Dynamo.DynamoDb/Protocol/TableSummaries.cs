@@ -10,8 +10,8 @@ internal static class TableSummaries
     /// <summary>Makes a node's telemetry read its tables and its health through a port.</summary>
     public static void Attach(NodeTelemetry telemetry, INodePort node, string region)
     {
-        var catalog = new Catalog(node, TimeProvider.System) { Region = region };
-        var images = new ImageNeed(node, TimeProvider.System);
+        var catalog = new Catalog(node, telemetry.Time) { Region = region };
+        var images = new ImageNeed(node, telemetry.Time);
         telemetry.Tables.Source = withHistories => Read(catalog, withHistories, images);
         NodeHealth.Attach(telemetry, node);
     }

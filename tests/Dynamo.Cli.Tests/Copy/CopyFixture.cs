@@ -19,6 +19,9 @@ public abstract class CopyFixture : IAsyncLifetime
     private readonly TemporaryFolder _folder = new();
     private readonly Dictionary<EmbeddedCluster, string> _clusters = [];
 
+    /// <summary>The clock of the clusters that are started from now on.</summary>
+    protected TimeProvider Time { get; set; } = TimeProvider.System;
+
     public virtual Task InitializeAsync() => Task.CompletedTask;
 
     public virtual async Task DisposeAsync()
@@ -45,6 +48,7 @@ public abstract class CopyFixture : IAsyncLifetime
             DynamoDbPort = servesTables ? 0 : null,
             DataFolder = onDisk ? data : null,
             Settings = settings ?? NodeSettings.Standard,
+            Time = Time,
         });
         _clusters.Add(cluster, data);
         await cluster.WhenConnected();

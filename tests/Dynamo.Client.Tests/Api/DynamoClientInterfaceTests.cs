@@ -122,11 +122,12 @@ public sealed class DynamoClientInterfaceTests(SharedCluster shared) : IClassFix
     [Fact]
     public async Task A_delete_that_reaches_no_owner_throws()
     {
-        await using var cluster = SharedCluster.Start(nodes: 5);
+        var clock = new TestClock();
+        await using var cluster = SharedCluster.Start(nodes: 5, clock);
         await using var dynamo = cluster.Connect();
         cluster.Partition(["node1"], ["node2", "node3", "node4", "node5"]);
-        await Eventually(
-            "node1 is isolated", () => !cluster.Nodes.Skip(1).Any(other => cluster["node1"].CanReach(other.Name)));
+        await clock.AdvanceUntil(Eventually(
+            "node1 is isolated", () => !cluster.Nodes.Skip(1).Any(other => cluster["node1"].CanReach(other.Name))));
         var one = new Core.GetOptions { R = Core.QuorumSize.One };
         var reads = await dynamo.GetMany("orders", Enumerable.Range(0, 30).Select(static i => $"k{i}"), one);
         var key = reads.First(static read => read.IsWithoutOwners).Key.NameText;

@@ -67,19 +67,19 @@ public sealed class QuorumFallbackTests() : TestKit("akka.test.single-expect-def
     [Fact]
     public async Task A_request_that_was_never_sent_keeps_its_quorum()
     {
-        var quorums = new List<QuorumSize>();
-        var outcome = await new Call(TimeSpan.FromMinutes(1)).Read(
+        var (quorums, time) = (new List<QuorumSize>(), new FakeTimeProvider());
+        var outcome = await new Call(TimeSpan.FromMinutes(1), time).Read(
             Key.Of("b", "k"), GetOptions.None, QuorumFallback.Unreported, Execute, CancellationToken.None);
         Assert.Same(NotFound.Nothing, outcome);
         Assert.Equal([QuorumSize.Default, QuorumSize.Default], quorums);
 
         // Like a client that finds its first node only after the first attempt has timed out.
-        async Task<Outcome> Execute(GetOptions options)
+        Task<Outcome> Execute(GetOptions options)
         {
             quorums.Add(options.R);
-            if (quorums.Count > 1) return NotFound.Nothing;
-            await Task.Delay(options.Timeout!.Value + TimeSpan.FromMilliseconds(50));
-            return new NotReady("No node sent the ring.");
+            if (quorums.Count > 1) return Task.FromResult<Outcome>(NotFound.Nothing);
+            time.Advance(options.Timeout!.Value);
+            return Task.FromResult<Outcome>(new NotReady("No node sent the ring."));
         }
     }
 

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Dynamo.Cli.Copy.Tables;
 using Dynamo.DynamoDb;
 using Dynamo.Storage;
@@ -44,7 +43,7 @@ internal sealed class ChangeCopier(
                 position = keys[^1].Position;
             }
             else if (isLast) return;
-            else await Task.Delay(IdlePause, cancel);
+            else await Task.Delay(IdlePause, Time, cancel);
         }
     }
 
@@ -61,11 +60,11 @@ internal sealed class ChangeCopier(
 
     private void ReportLag(ShardReader reader, Cutover cutover)
     {
-        if (_reportedAt is { } last && Stopwatch.GetElapsedTime(last) < LagInterval) return;
-        _reportedAt = Stopwatch.GetTimestamp();
+        if (_reportedAt is { } last && Time.GetElapsedTime(last) < LagInterval) return;
+        _reportedAt = Time.GetTimestamp();
         var (readUntil, behind) = (reader.ReadUntil, reader.ShardsBehind);
         var (queued, oldest) = run.Checkpoint.Backlog(queue);
-        var lag = Math.Max(0, DateTimeOffset.UtcNow.ToUnixTimeSeconds() - Math.Min(readUntil, oldest ?? readUntil));
+        var lag = Math.Max(0, Time.GetUtcNow().ToUnixTimeSeconds() - Math.Min(readUntil, oldest ?? readUntil));
         run.Report.Progress(
             $"{TableSelection.Subject(copy.Name)}: lag {lag} s, {CopyReport.Count(queued, "key")} queued, "
             + $"{Tally.Brought:N0} copied, {Tally.Deleted:N0} deleted"

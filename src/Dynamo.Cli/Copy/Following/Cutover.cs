@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Dynamo.Cli.Copy.Following;
 
 /// <summary>Decides when to stop reading a stream that stays enabled.</summary>
@@ -50,11 +48,11 @@ internal sealed class Cutover(Func<bool> isRequested)
         {
             _phase = Phase.WaitingForQuiet;
             _seenWrites = writes;
-            _quietSince = Stopwatch.GetTimestamp();
+            _quietSince = Time.GetTimestamp();
         }
         else if (_phase != Phase.WaitingForQuiet)
             _phase = !isDrained ? Phase.Draining : _phase == Phase.Draining ? Phase.Confirming : Phase.Complete;
-        else if (Stopwatch.GetElapsedTime(_quietSince).TotalSeconds >= QuietSeconds)
+        else if (Time.GetElapsedTime(_quietSince).TotalSeconds >= QuietSeconds)
         {
             _phase = Phase.Draining;
             foreach (var shard in shards) shard.CatchUp();

@@ -52,7 +52,7 @@ internal sealed class ShardCursor(ShardPosition position, long readUntil, string
         }
     }
 
-    private static long Now => DateTimeOffset.UtcNow.ToUnixTimeSeconds();
+    private static long Now => Time.GetUtcNow().ToUnixTimeSeconds();
 
     /// <summary>Treats the shard as behind, so that its end is searched for again.</summary>
     public void CatchUp()
@@ -75,7 +75,7 @@ internal sealed class ShardCursor(ShardPosition position, long readUntil, string
             {
                 iterator = null;
                 CatchUp();
-                await Task.Delay(PollInterval, cancel);
+                await Task.Delay(PollInterval, Time, cancel);
                 continue;
             }
 
@@ -88,7 +88,7 @@ internal sealed class ShardCursor(ShardPosition position, long readUntil, string
             };
             if (next != position) save(next, needed);
             Advance(next, records);
-            if (!IsBehind && records.Count < BacklogRecords) await Task.Delay(PollInterval, cancel);
+            if (!IsBehind && records.Count < BacklogRecords) await Task.Delay(PollInterval, Time, cancel);
         }
     }
 

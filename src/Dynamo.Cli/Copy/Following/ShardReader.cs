@@ -28,7 +28,7 @@ internal sealed class ShardReader(StreamsClient streams, CopyNotes checkpoint, s
     /// <summary>The number of shards whose end has yet to be found.</summary>
     public int ShardsBehind => _listed?.Count(static shard => shard.IsBehind) ?? 0;
 
-    private static long Now => DateTimeOffset.UtcNow.ToUnixTimeSeconds();
+    private static long Now => Time.GetUtcNow().ToUnixTimeSeconds();
 
     private string ListedNote => $"{prefix}listed";
 
@@ -84,7 +84,7 @@ internal sealed class ShardReader(StreamsClient streams, CopyNotes checkpoint, s
                 if (listing.Status == "DISABLED" && unfinished.Count == 0) return null;
                 cutover.Advance(listing, _shards.Values);
                 if (cutover.IsComplete) return null;
-                await Task.Delay(TimeSpan.FromSeconds(1 + (listing.Shards.Count / ShardsPerPage)), cancel);
+                await Task.Delay(TimeSpan.FromSeconds(1 + (listing.Shards.Count / ShardsPerPage)), Time, cancel);
             }
         }
         catch (ApiException error) when (error.Code

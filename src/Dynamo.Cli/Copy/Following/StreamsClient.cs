@@ -55,11 +55,11 @@ internal sealed class StreamsClient(
     {
         var request = new JsonObject { ["StreamArn"] = arn };
         var unexplained = 0;
-        for (ShardListing? listing = null; ; await Task.Delay(PagePause, cancel))
+        for (ShardListing? listing = null; ; await Task.Delay(PagePause, Time, cancel))
         {
             var page = Required(await Retry(Describe, cancel), "StreamDescription");
             listing ??= new ShardListing(
-                Required(page, "StreamStatus").ToString(), [], Time(page, "CreationRequestDateTime"));
+                Required(page, "StreamStatus").ToString(), [], UnixTime(page, "CreationRequestDateTime"));
             listing.Shards.AddRange(
                 from shard in Elements(page, "Shards")
                 let range = Required(shard, "SequenceNumberRange")
@@ -107,7 +107,7 @@ internal sealed class StreamsClient(
         var change = Required(record, "dynamodb");
         return new KeyRecord(
             Item.Read(Required(change, "Keys")), Required(change, "SequenceNumber").ToString(),
-            Time(change, "ApproximateCreationDateTime") ?? DateTimeOffset.UtcNow.ToUnixTimeSeconds(),
+            UnixTime(change, "ApproximateCreationDateTime") ?? Time.GetUtcNow().ToUnixTimeSeconds(),
             IsExpiry: Text(record, "eventName") == "REMOVE"
                 && JsonInput.Member(record, "userIdentity") is { } user && Text(user, "Type") == "Service");
     }
@@ -118,7 +118,7 @@ internal sealed class StreamsClient(
         _slots.Dispose();
     }
 
-    private static long? Time(JsonElement json, string name) =>
+    private static long? UnixTime(JsonElement json, string name) =>
         JsonInput.Member(json, name) is { ValueKind: JsonValueKind.Number } time ? (long)time.GetDouble() : null;
 
     private static string? Text(JsonElement json, string name) =>
@@ -179,7 +179,7 @@ internal sealed class StreamsClient(
         using var request = SignedRequest.Create(source is null ? new Uri(Address) : url, target, body);
         if (source is null && terminal.Variable("AWS_ACCESS_KEY_ID") is { } id
             && terminal.Variable("AWS_SECRET_ACCESS_KEY") is { } secret)
-            request.Sign(body, id, secret, TableDefinition.DefaultRegion, DateTimeOffset.UtcNow);
+            request.Sign(body, id, secret, TableDefinition.DefaultRegion, Time.GetUtcNow());
         return await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel);
     }
 }

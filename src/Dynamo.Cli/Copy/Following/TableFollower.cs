@@ -165,7 +165,7 @@ internal sealed class TableFollower
             { Status: "ENABLING" })
         {
             _run.Report.Progress($"{Subject}: waiting until the stream is enabled");
-            await Task.Delay(EnablingPause, cancel);
+            await Task.Delay(EnablingPause, Time, cancel);
         }
 
         // A run that ends between these steps begins again.

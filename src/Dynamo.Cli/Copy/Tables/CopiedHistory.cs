@@ -19,7 +19,7 @@ internal static class CopiedHistory
             RecoveryDays = recoveryDays,
             CompleteAt = DateTimeOffset.UnixEpoch,
         };
-        return viewType is null ? history : history.WithStream(viewType, DateTimeOffset.UtcNow, new long[log.Shards]);
+        return viewType is null ? history : history.WithStream(viewType, Time.GetUtcNow(), new long[log.Shards]);
     }
 
     /// <summary>Returns the history of a table's new copy; null if it needs none, or the target is too old.</summary>

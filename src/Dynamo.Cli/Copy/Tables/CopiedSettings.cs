@@ -55,7 +55,7 @@ internal static class CopiedSettings
             Tags = source.Tags,
             Settings = source.Settings,
         };
-        return changed.Following(target, DateTimeOffset.UtcNow);
+        return changed.Following(target, Time.GetUtcNow());
     }
 
     private static SortedDictionary<string, string> Describe(TableDefinition table)

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Dynamo.DynamoDb;
 
 namespace Dynamo.Cli.Copy.Tables;
@@ -69,8 +68,8 @@ internal sealed class ReadPacer(CopyOptions options, CopyReport report)
         budget.SlowDown();
         lock (_lock)
         {
-            if (_warnedAt is { } last && Stopwatch.GetElapsedTime(last) < WarningInterval) return;
-            _warnedAt = Stopwatch.GetTimestamp();
+            if (_warnedAt is { } last && Time.GetElapsedTime(last) < WarningInterval) return;
+            _warnedAt = Time.GetTimestamp();
         }
 
         report.Warn(
@@ -87,7 +86,7 @@ internal sealed class ReadPacer(CopyOptions options, CopyReport report)
             report.Print(
                 $"{TableSelection.Subject(table.Name)}: using at most {limit:0.#} read units per second. "
                 + "To read faster, raise --read-units.");
-            return _budgets[table.Name] = new ReadBudget(limit, TimeProvider.System);
+            return _budgets[table.Name] = new ReadBudget(limit, Time);
         }
     }
 }

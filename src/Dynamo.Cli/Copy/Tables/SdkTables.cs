@@ -44,7 +44,7 @@ internal static class SdkTables
             TimeToLive = expires ? new TimeToLiveDefinition(timeToLive!.AttributeName, indexes.Count + 1) : null,
             LastIndexId = indexes.Count + (expires ? 1 : 0),
             IsDeletionProtected = table.DeletionProtectionEnabled == true,
-            CreatedAt = table.CreationDateTime?.ToUniversalTime() ?? DateTime.UtcNow,
+            CreatedAt = table.CreationDateTime?.ToUniversalTime() ?? Time.GetUtcNow().UtcDateTime,
             Tags = tags.ToImmutableSortedDictionary(
                 static tag => tag.Key, static tag => tag.Value ?? "", StringComparer.Ordinal),
             Settings = new TableSettings

@@ -82,7 +82,7 @@ internal sealed class TableVerifier(ITableSource source, CopyTarget target, Copy
             if (part.Position is null) return;
         }
 
-        part ??= new VerifiedPart(DateTimeOffset.UtcNow, Position: null, Items: 0);
+        part ??= new VerifiedPart(Time.GetUtcNow(), Position: null, Items: 0);
         var tally = new CopyTally(TableSelection.BucketOf(copy.Name)) { IsVerification = true };
         report.Begin(tally);
         await foreach (var page in source.Scan(table, part.Position, cancel))
@@ -128,6 +128,6 @@ internal sealed class TableVerifier(ITableSource source, CopyTarget target, Copy
     /// <summary>Returns whether an item's TTL has passed, so that its table may have deleted it.</summary>
     public static bool IsExpired(TableDefinition table, Item item) =>
         table.TimeToLive is { } ttl && IndexTerms.ExpiryOf(ttl, item) is { } expiry
-        && expiry <= DateTimeOffset.UtcNow.ToUnixTimeSeconds()
-        && expiry >= DateTimeOffset.UtcNow.AddYears(-5).ToUnixTimeSeconds();
+        && expiry <= Time.GetUtcNow().ToUnixTimeSeconds()
+        && expiry >= Time.GetUtcNow().AddYears(-5).ToUnixTimeSeconds();
 }
