@@ -285,7 +285,10 @@ public sealed class HostedNode : IAsyncDisposable
         var options = _config.Node with
         {
             Listener = (Mail.OnMessage, Mail.OnObserved),
-            Settings = StoredVectors.AddTo(_config.Node.Settings),
+            Settings = StoredVectors.AddTo(_config.Node.Settings) with
+            {
+                HoldsAt = Platform.Failpoints.OfProcess is { } points ? points.Holds : null,
+            },
         };
         var started = await DynamoSystem.StartAsync(_system, options, _storage.Engine, _restoreSource).ConfigureAwait(false);
         if (_restoreSource is not null) _ = started.Restored.ContinueWith(_ => DiscardRestoreSource(), TaskScheduler.Default);

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Dynamo.Core;
 using Dynamo.Storage;
+using Dynamo.Testing;
 
 namespace Dynamo.Actors.Testing;
 
@@ -78,10 +79,14 @@ public sealed class LoopbackCluster : IAsyncDisposable
         await UntilRunningNodesAreConnected();
 
         // Without a protocol level, a node rejects most features, and its health check fails.
-        await Eventually(
-            "every node has stored the agreed protocol level",
-            () => Settings.FormatLevel == 0 || _nodes.Values.All(static node => node.View.FormatLevel > 0));
+        if (Settings.FormatLevel > 0) await WhenLevelIsAgreed();
     }
+
+    /// <summary>Waits until the running nodes agree on the level, and every owner has applied what was written.</summary>
+    public Task WhenReplicated() => Eventually(
+        "every owner has every write",
+        () => Replication.IsComplete(
+            _nodes.Values.Select(static node => ((ClusterView?)node.View, (INodeStore)node.Store))));
 
     /// <summary>Supplies the nodes' stores in place of memory engines. The caller disposes them.</summary>
     public Func<int, IStorageEngine>? OpenStore { get; set; }
@@ -155,4 +160,8 @@ public sealed class LoopbackCluster : IAsyncDisposable
         await Task.WhenAll(_nodes.Values.Select(n => n.ActorSystem.Terminate()));
         foreach (var store in _stores.Values) store.Dispose();
     }
+
+    // Some tests start on stores that differ, so the start cannot wait for the whole barrier.
+    private Task WhenLevelIsAgreed() =>
+        Eventually(() => Replication.HaveOneLevel(_nodes.Values.Select(static node => node.View.FormatLevel)));
 }

@@ -50,7 +50,6 @@ public sealed class TelemetryTests
     {
         await using var cluster = LoopbackCluster.Of(3);
         await cluster.StartAll();
-        await Eventually("the level is negotiated", () => cluster[1].View.SpokenLevel >= SummaryGet.Level);
         Assert.IsType<Stored>(await cluster[2].Execute(Put(Key.Of("b", "k"), "milk")));
 
         using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(30));
@@ -84,7 +83,7 @@ public sealed class TelemetryTests
         cluster.Settings = cluster.Settings with { FormatLevel = level };
         await cluster.Start(2);
         await cluster.UntilRunningNodesAreConnected();
-        await Eventually("the level is negotiated", () => cluster[1].View.SpokenLevel >= level);
+        await cluster.WhenReplicated();
 
         using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(30));
         var results = await cluster[1].Summaries.Collect(cluster[1].View, deadline.Token);
@@ -101,7 +100,7 @@ public sealed class TelemetryTests
         cluster.Settings = cluster.Settings with { FormatLevel = level };
         await cluster.Start(2);
         await cluster.UntilRunningNodesAreConnected();
-        await Eventually("the level is negotiated", () => cluster[1].View.SpokenLevel >= level);
+        await cluster.WhenReplicated();
         await cluster[2].Execute(new GetRequest(Key.Of("carts", "alice"), GetOptions.None));
 
         using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(30));

@@ -78,10 +78,10 @@ public sealed class OwnersGetTests : IAsyncLifetime
         var key = Key.Of("b", "stale");
         var partition = _nodes.Cluster.Founding.ToRing().PartitionOf(key);
         var first = await client.Put(key, new Value { Body = "old"u8.ToArray() });
-        await Eventually("all owners hold the first value", () => Enumerable.Range(1, 3).All(i => Held(i) is not null));
+        await _nodes.Cluster.WhenReplicated();
         var old = Held(3)!;
         await client.Put(key, new Value { Body = "new"u8.ToArray() }, first.Context);
-        await Eventually("all owners hold the second", () => Enumerable.Range(1, 3).All(i => !Held(i)!.Record.Equals(old.Record)));
+        await _nodes.Cluster.WhenReplicated();
         _nodes.Cluster.StoreOf(3).Enqueue([new StoreChange.PutRecord(partition, key, old)], static _ => { });
         await Eventually(
             "the third owner is repaired",

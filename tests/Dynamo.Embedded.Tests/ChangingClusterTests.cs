@@ -85,17 +85,18 @@ public class ChangingClusterTests(ITestOutputHelper output)
     [Fact]
     public async Task A_dead_node_is_replaced_and_another_removed_and_weights_change()
     {
-        await using var cluster = EmbeddedCluster.Start(Small with { Nodes = 5 });
+        var clock = new TestClock();
+        await using var cluster = EmbeddedCluster.Start(Small with { Nodes = 5, Time = clock });
         for (var i = 0; i < 50; i++) Assert.IsType<Stored>(await cluster["node1"].Put("b", $"key{i}", "v"));
         await cluster.SetWeight("node1", 2);
         await cluster.WhenSettled(Deadline);
         AssertShares(cluster, "node1", "node2", "node3", "node4", "node5");
         cluster.Kill("node5");
-        await Eventually(() => !cluster["node1"].CanReach(new NodeId("node5")));
+        await clock.AdvanceUntil(cluster.WhenUnreachable("node5"));
         await cluster.Replace("node5", "spare");
         await cluster.WhenSettled(Deadline);
         cluster.Kill("node4");
-        await Eventually(() => cluster.Nodes.All(static n => !n.IsUp || !n.CanReach(new NodeId("node4"))));
+        await clock.AdvanceUntil(cluster.WhenUnreachable("node4"));
         await cluster.Remove("node4");
         await cluster.SetWeight("node1", 1);
         await cluster.WhenSettled(Deadline);

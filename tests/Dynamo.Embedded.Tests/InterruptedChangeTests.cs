@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Dynamo.Core;
+using Dynamo.Platform;
 using Dynamo.Testing;
 using Xunit.Abstractions;
 
@@ -30,7 +31,10 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
     public async Task A_joiner_killed_twice_and_a_source_killed_once_in_the_middle_of_the_transfer()
     {
         var slow = NodeSettings.Standard with { SyncKeysPerSecond = 100, SyncWindow = 4, MaxTransferRate = 40 << 10 };
-        await using var cluster = await EmbeddedCluster.StartAsync(Options(3) with { Settings = slow });
+        var points = new Failpoints(_folder.Path);
+        await using var cluster = await EmbeddedCluster.StartAsync(
+            Options(3) with { Settings = slow with { HoldsAt = points.Holds } });
+        points.Arm("node4", SyncWorker.MidTransfer);
         string[] alive = [cluster["node1"].Url, cluster["node3"].Url];
         // Keys that are no longer written move only by transfer. Keys under load are also written under both rings.
         await using var idle = new HttpLoad("still", 400, alive, "r=2&w=2");
@@ -44,19 +48,21 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
         var held = 0L;
         for (var kill = 0; kill < 2; kill++)
         {
-            await WaitUntilMidTransfer(cluster["node4"].Url);
+            await Eventually(() => points.HasReached("node4", SyncWorker.MidTransfer));
             Assert.InRange(held, 0, held = await _admin.Keys(cluster["node4"].Url));
             cluster.Kill("node4");
             await Requests(load, 200);
             Assert.True((await _admin.Seen(alive[0]))!.IsChanging, "The transfer had ended before the joiner was killed.");
+            points.Arm("node4", SyncWorker.MidTransfer);
             cluster.Restart("node4");
             // The transfer resumes with the keys already received.
             Assert.InRange(await _admin.Keys(cluster["node4"].Url), Math.Max(held, 1), 500);
         }
 
-        await WaitUntilMidTransfer(cluster["node4"].Url);
+        await Eventually(() => points.HasReached("node4", SyncWorker.MidTransfer));
         AssertClean(load.Switch("a source is killed"));
         cluster.Kill("node2");
+        points.Release("node4", SyncWorker.MidTransfer);
         await Requests(load, 300);
         Assert.True((await _admin.Seen(alive[0]))!.IsChanging, "The transfer had ended before its source was killed.");
         cluster.Restart("node2");
@@ -98,12 +104,13 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
     [Fact]
     public async Task A_dead_node_is_replaced_and_another_removed_and_every_key_has_three_copies_again()
     {
-        await using var cluster = await EmbeddedCluster.StartAsync(Options(4));
+        var clock = new TestClock();
+        await using var cluster = await EmbeddedCluster.StartAsync(Options(4) with { Time = clock });
         await using var before = new HttpLoad("before", 200, [.. cluster.Nodes.Select(static n => n.Url)], "r=2&w=2");
         await Fill(before);
         cluster.Kill("node4");
         EmbeddedMember[] living = [.. cluster.Nodes.Where(static n => n.IsUp)];
-        await Eventually(() => living.All(static n => !n.CanReach(new NodeId("node4"))));
+        await clock.AdvanceUntil(cluster.WhenUnreachable("node4"));
         // These writes leave hints for a node that never returns.
         await using var meanwhile = new HttpLoad("meanwhile", 200, [.. living.Select(static n => n.Url)], "r=2&w=2");
         await Fill(meanwhile);
@@ -115,7 +122,7 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
         Assert.Equal(owners.Select(static o => o == "node4" ? "node5" : o), await _admin.Owners(cluster["node5"].Url));
 
         cluster.Kill("node3");
-        await Eventually(() => cluster.Nodes.Where(static n => n.IsUp).All(static n => !n.CanReach(new NodeId("node3"))));
+        await clock.AdvanceUntil(cluster.WhenUnreachable("node3"));
         var remove = await _admin.Change(cluster["node5"].Url, ("remove", """{"node":"node3"}"""));
         await cluster.WhenSettled(Deadline);
         await AssertStoresMatch(cluster, remove, before, meanwhile);
@@ -163,18 +170,6 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
         AssertClean(await load.Stop());
     }
 
-    // Waits until the joining node has completed some, but not all, of the transfers it started with.
-    private async Task WaitUntilMidTransfer(string url)
-    {
-        var max = 0;
-        await Eventually(async () =>
-        {
-            if (await _admin.Seen(url) is not { IsChanging: true, TransfersLeft: var left }) return false;
-            max = Math.Max(max, left);
-            return left > 0 && left < max * 3 / 4;
-        });
-    }
-
     private Task Requests(HttpLoad load, int more)
     {
         var (phase, before) = (load.Now, load.Now.Done);
@@ -200,12 +195,7 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
     {
         await AssertPlanKept(cluster, promise);
         EmbeddedMember[] members = [.. cluster.Nodes.Where(static n => n.IsUp)];
-        await Eventually(async () =>
-        {
-            foreach (var member in members)
-                if ((await member.Port.Status()).Hints.Values.Sum() > 0) return false;
-            return true;
-        });
+        await cluster.WhenReplicated();
         var owners = await _admin.Owners(members[0].Url);
         var names = members.Select(static m => m.Name.Name).ToArray();
         await cluster.DisposeAsync();

@@ -8,6 +8,8 @@ namespace Dynamo.Embedded.Tests;
 [Trait("Speed", "Slow")]
 public class StuckChangeTests
 {
+    private readonly TestClock _clock = new();
+
     private static CancellationToken Deadline => new CancellationTokenSource(DefaultLimit).Token;
 
     [Fact]
@@ -15,11 +17,11 @@ public class StuckChangeTests
     {
         await using var cluster = await EmbeddedCluster.StartAsync(new EmbeddedOptions
         {
-            Nodes = 4, Partitions = 16, HttpPort = 0, Settings = TestSettings.FastBackgroundWork,
+            Nodes = 4, Partitions = 16, HttpPort = 0, Settings = TestSettings.FastBackgroundWork, Time = _clock,
         });
         for (var i = 0; i < 50; i++) Assert.IsType<Stored>(await cluster["node1"].Put("b", $"key{i}", "v"));
         cluster.Kill("node3");
-        await Eventually(() => cluster.Nodes.All(static n => !n.IsUp || !n.CanReach(new NodeId("node3"))));
+        await _clock.AdvanceUntil(cluster.WhenUnreachable("node3"));
         await cluster.Leave("node3");
         await Eventually(async () => (await Status(cluster, "node2")) is { Next: not null });
         using var http = new HttpClient { BaseAddress = new Uri(cluster["node2"].Url) };
@@ -40,13 +42,17 @@ public class StuckChangeTests
     {
         await using var cluster = EmbeddedCluster.Start(new EmbeddedOptions
         {
-            Nodes = 3, Partitions = 16, Settings = TestSettings.FastBackgroundWork with { SyncKeysPerSecond = 50 },
+            Nodes = 3, Partitions = 16, Time = _clock,
+            Settings = TestSettings.FastBackgroundWork with
+            {
+                HoldsAt = static (node, point) => (node, point) is ("node4", SyncWorker.MidTransfer),
+            },
         });
         for (var i = 0; i < 200; i++) Assert.IsType<Stored>(await cluster["node1"].Put("b", $"key{i}", "v"));
         await cluster.Join("node4");
         await Eventually(async () => (await Status(cluster, "node4")) is { Next: not null, TransfersLeft: > 0 });
         cluster.Kill("node4");
-        await Eventually(() => cluster.Nodes.All(static n => !n.IsUp || !n.CanReach(new NodeId("node4"))));
+        await _clock.AdvanceUntil(cluster.WhenUnreachable("node4"));
         await cluster.Remove("node4");
         await cluster.WhenSettled(Deadline);
         Assert.Equal(["node1", "node2", "node3"], cluster["node2"].Port.Ring.Members.Select(static m => m.Node.Name));

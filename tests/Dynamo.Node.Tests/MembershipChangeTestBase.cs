@@ -59,7 +59,7 @@ public abstract class MembershipChangeTestBase(ITestOutputHelper output, NodePro
     {
         var owners = await Nodes.Membership.Owners(Nodes.Url(members[0]));
         // No read repair helps here: a write beyond the quorum may still be in flight or stored as a hint.
-        await Nodes.WhenHintsAreDrained();
+        await Nodes.WhenReplicated();
         await Nodes.TerminateAll();
         using var stores = new StoppedStores(members.Select(i => KeyValuePair.Create(NodeProcesses.Name(i), Nodes.Folder(i))));
         foreach (var load in loads)

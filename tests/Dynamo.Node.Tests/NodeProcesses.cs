@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
+using Dynamo.Platform;
 using Dynamo.Testing;
 using Xunit.Abstractions;
 
@@ -56,6 +57,9 @@ public sealed class NodeProcesses : IAsyncDisposable
     /// <summary>A client for the membership administration API.</summary>
     public HttpMembership Membership { get; } = new();
 
+    /// <summary>The points at which the nodes can be held.</summary>
+    internal Failpoints Failpoints => new(_folder);
+
     public IEnumerable<int> Alive => Enumerable.Range(0, Count).Where(i => _processes[i] is { HasExited: false });
 
     /// <summary>The node program under test, which is an assembly or an executable.</summary>
@@ -85,7 +89,8 @@ public sealed class NodeProcesses : IAsyncDisposable
     {
         // Short-lived nodes would spend a tenth of their CPU time recompiling methods that are called only 200 times.
         // The value is hexadecimal for 10,000.
-        KeyValuePair<string, string>[] environment = [new("DOTNET_TC_CallCountThreshold", "2710"), .. Environment];
+        KeyValuePair<string, string>[] environment =
+            [new("DOTNET_TC_CallCountThreshold", "2710"), new(Failpoints.Variable, _folder), .. Environment];
         _processes[node]?.Dispose();
         _processes[node] = new LaunchedProcess(
             Command(node, settings), line => _log.Enqueue($"{Name(node)}: {line}"), null, environment);
@@ -110,17 +115,34 @@ public sealed class NodeProcesses : IAsyncDisposable
     public Task TerminateAll() => Task.WhenAll(Alive.ToArray().Select(Terminate));
 
     /// <summary>Completes when each node that is alive reaches exactly the members that are alive.</summary>
-    public Task WhenSettled() => Eventually("the running nodes reach each other", async () =>
+    /// <remarks>If all members are alive, it also waits until they have agreed on the protocol level.</remarks>
+    public Task WhenSettled() => Eventually("the running nodes reach each other and agree on the level", async () =>
     {
+        List<int> levels = [];
         foreach (var node in Alive)
         {
             if (await Membership.Seen(Url(node)) is not { } seen) return false;
             if (!seen.Members.Contains(Name(node))) continue;
             if (!seen.Reachable.SequenceEqual(seen.Members.Where(name => Alive.Any(i => Name(i) == name)))) return false;
+            if (seen.Reachable.SequenceEqual(seen.Members))
+                levels.Add((await Admin(node, "/admin/node"))?.GetProperty("protocol_level_in_use").GetInt32() ?? 0);
         }
 
-        return true;
+        return levels.Count == 0 || Replication.HaveOneLevel(levels);
     });
+
+    /// <summary>Completes when the nodes have settled, and no write is in flight or kept as a hint.</summary>
+    public async Task WhenReplicated()
+    {
+        await WhenSettled();
+        foreach (var node in Alive)
+        {
+            await Eventually($"{Name(node)} has no request in flight", async () =>
+                (await Admin(node, "/admin/node"))?.GetProperty("requests_in_flight").GetInt32() == 0);
+        }
+
+        await WhenHintsAreDrained();
+    }
 
     /// <summary>Completes when exactly these running nodes form the settled ring and no transfers remain.</summary>
     public Task WhenTheRingIs(params int[] nodes) => Eventually("the ring has settled", async () =>

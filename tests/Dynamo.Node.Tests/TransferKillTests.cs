@@ -1,3 +1,4 @@
+using Dynamo.Core;
 using Dynamo.Prerequisites;
 using Dynamo.Testing;
 using Xunit.Abstractions;
@@ -12,6 +13,7 @@ public sealed class TransferKillTests(ITestOutputHelper output) : MembershipChan
     3)
 {
     private const int Joiner = 3, Source = 1;
+    private static readonly string JoinerName = NodeProcesses.Name(Joiner);
 
     [UnixFact]
     public async Task A_transfer_completes_although_the_joining_node_is_killed_twice_and_a_source_once()
@@ -23,7 +25,7 @@ public sealed class TransferKillTests(ITestOutputHelper output) : MembershipChan
         load.Start(workers: 4);
         await AwaitKeysWritten(load);
 
-        Nodes.Start(Joiner);
+        StartJoiner();
         await Nodes.WhenUp(Joiner);
         AssertClean(load.Switch("the joiner is killed twice"));
         var join = await Nodes.Membership.Change(Nodes.Url(0), ("join", Node(Joiner)));
@@ -35,7 +37,7 @@ public sealed class TransferKillTests(ITestOutputHelper output) : MembershipChan
             await Nodes.Kill(Joiner);
             await AwaitRequests(load, 200);
             Assert.True((await MembershipOf(0)).IsChanging, "The transfer had ended before the joiner was killed.");
-            Nodes.Start(Joiner);
+            StartJoiner();
             await Nodes.WhenUp(Joiner);
             // It resumes with the data that it has already received.
             Assert.InRange(await Nodes.Membership.Keys(Nodes.Url(Joiner)), Math.Max(held, 1), 500);
@@ -44,6 +46,7 @@ public sealed class TransferKillTests(ITestOutputHelper output) : MembershipChan
         await AwaitMidTransfer();
         AssertClean(load.Switch("a source is killed"));
         await Nodes.Kill(Source);
+        Nodes.Failpoints.Release(JoinerName, SyncWorker.MidTransfer);
         await AwaitRequests(load, 500);
         Assert.True((await MembershipOf(0)).IsChanging, "The transfer had ended before its source was killed.");
         Nodes.Start(Source);
@@ -55,15 +58,12 @@ public sealed class TransferKillTests(ITestOutputHelper output) : MembershipChan
         await AssertReplicaPlacement([0, 1, 2, 3], idle, load);
     }
 
-    // Waits until the joining node has finished some, but not all, of the transfers that it started with.
-    private async Task AwaitMidTransfer()
+    private void StartJoiner()
     {
-        var maxLeft = 0;
-        await Eventually(async () =>
-        {
-            if (await Nodes.Membership.Seen(Nodes.Url(Joiner)) is not { IsChanging: true, TransfersLeft: var left }) return false;
-            maxLeft = Math.Max(maxLeft, left);
-            return left > 0 && left < maxLeft * 3 / 4;
-        });
+        Nodes.Failpoints.Arm(JoinerName, SyncWorker.MidTransfer);
+        Nodes.Start(Joiner);
     }
+
+    private Task AwaitMidTransfer() =>
+        Eventually(() => Nodes.Failpoints.HasReached(JoinerName, SyncWorker.MidTransfer));
 }

@@ -10,6 +10,9 @@ namespace Dynamo.Core;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SyncWorker : INodeMachine
 {
+    /// <summary>The failpoint after a quarter of the transfers, and before the last.</summary>
+    internal const string MidTransfer = "mid-transfer";
+
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ResponseTimeoutOnRepair = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
@@ -37,7 +40,8 @@ public sealed class SyncWorker : INodeMachine
     private Instant _resumeAt = Instant.Never;
     private int _refillAttempt;
     private int _repairPairs;
-    private int _reportedTransfersLeft;
+    private int _reportedTransfersLeft, _maxTransfersLeft;
+    private Instant _heldUntil;
     private bool _isRestoring;
     private SyncProgress? _totalAtRepairStart;
     private SyncProgress _total = new();
@@ -93,6 +97,7 @@ public sealed class SyncWorker : INodeMachine
     private bool IsRestoring => _restoration is { IsOver: false };
 
     private Instant NextStep => _exchange is not null ? Instant.Min(_timeoutAt, _resumeAt)
+        : _heldUntil != default ? _heldUntil
         : _knownDifferences.Count > 0 ? _schedule.NotBefore
         : Instant.Min(_schedule.Next, Instant.Min(_transfers.RetryAt, _refills.RetryAt));
 
@@ -213,7 +218,7 @@ public sealed class SyncWorker : INodeMachine
         _restoration?.OnTime(now, effects);
         CheckRestoreFinished(now);
         if (now >= _copies.Deadline) AdvanceCopies(now, effects);
-        if (now < NextStep) return;
+        if (now < NextStep || (_exchange is null && IsHeld(now))) return;
         _transfers.OnTime(_schedule, now);
         _refills.OnTime(_view, _schedule, now, effects);
         if (_exchange is null && Next(_view, now, out var keys) is { } pair)
@@ -234,6 +239,16 @@ public sealed class SyncWorker : INodeMachine
         }
 
         Advance(now, effects);
+    }
+
+    private bool IsHeld(Instant now)
+    {
+        if (_settings.HoldsAt is not { } holdsAt) return false;
+        var left = _transfers.Left;
+        _maxTransfersLeft = Math.Max(_maxTransfersLeft, left);
+        var isHeld = left > 0 && left < _maxTransfersLeft * 3 / 4 && holdsAt(_self.Name, MidTransfer);
+        _heldUntil = isHeld ? now + RetryDelay : default;
+        return isHeld;
     }
 
     // Refilling starts only after a restore, so that the other owners also receive the restored rows.

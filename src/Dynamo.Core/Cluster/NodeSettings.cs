@@ -56,6 +56,9 @@ public sealed record NodeSettings
     /// <summary>The source of the settings as last reloaded; null if the node never reloads them.</summary>
     internal Func<NodeSettings>? Reloaded { get; init; }
 
+    /// <summary>Returns whether a test holds a node, given by name, at a named point; null outside tests.</summary>
+    internal Func<string, string, bool>? HoldsAt { get; init; }
+
     /// <summary>Returns the settings from which to read one that a reload can change.</summary>
     internal NodeSettings Latest() => Reloaded?.Invoke() ?? this;
 

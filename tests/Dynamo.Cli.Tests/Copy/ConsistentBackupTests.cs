@@ -94,7 +94,7 @@ public sealed class ConsistentBackupTests : CopyFixture
     {
         Exits(0, await Run(cluster, "bucket-type", "create", "t", "consistent=true", $"n_val={nVal}"));
         foreach (var key in Keys) Exits(0, await Run(cluster, "put", "--type", "t", "b", key, key));
-        if (nVal >= cluster.Nodes.Count) await WhenStored(cluster, Keys.Length);
+        await cluster.WhenReplicated();
     }
 
     // A voter that has missed an accept may store just its promise, which counts as a record and as a tombstone.

@@ -21,7 +21,6 @@ public sealed class SlowPutTests() : TestKit("akka.test.single-expect-default = 
         cluster.OpenStore = node =>
             StallingStore.Of(cluster.StoreOf(node), () => isStalled && LoopbackCluster.Name(node) != first);
         await cluster.StartAll();
-        await Eventually(() => Enumerable.Range(1, 3).All(i => cluster[i].View.FormatLevel == FormatLevel.Newest));
         await using var client = DynamoClient.Start(Sys, new DynamoClientOptions
         {
             Contacts = [$"127.0.0.1:{cluster.Endpoints[first].Port}"],
