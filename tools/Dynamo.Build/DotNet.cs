@@ -27,7 +27,10 @@ internal static class DotNet
     private static readonly (string Name, string Value)[] RuntimeSettings =
     [
         // The compiler, MSBuild and the tests spend much of their short lives in the JIT compiler.
-        ("DOTNET_EnableWriteXorExecute", "0"), ("DOTNET_TieredPGO", "0"), ("DOTNET_TC_CallCountThreshold", "200"),
+        ("DOTNET_EnableWriteXorExecute", "0"), ("DOTNET_TieredPGO", "0"), ("DOTNET_TC_CallCountThreshold", "800"),
+
+        // They also keep calling new methods, and by default nothing is optimized until that has stopped for 100 ms.
+        ("DOTNET_TC_CallCountingDelayMs", "0"),
 
         // All cores are busy, so a spinning thread only delays another process.
         ("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0"),
@@ -36,7 +39,7 @@ internal static class DotNet
     // The compiler's default, the concurrent server collector, pays off only with spare cores.
     private static readonly (string Name, string Value)[] BuildSettings = Environment.ProcessorCount > 4
         ? []
-        : [("DOTNET_gcServer", "0"), ("DOTNET_gcConcurrent", "0"), ("DOTNET_GCgen0size", "0x10000000")];
+        : [("DOTNET_gcServer", "0"), ("DOTNET_gcConcurrent", "0"), ("DOTNET_GCgen0size", "0x4000000")];
 
     /// <summary>The SDK's host that runs this program, so that no other one on the path is mixed in.</summary>
     public static string Host { get; } = Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") is { Length: > 0 } path
