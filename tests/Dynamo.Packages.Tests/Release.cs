@@ -3,7 +3,7 @@ using Dynamo.Build;
 
 namespace Dynamo.Packages.Tests;
 
-/// <summary>A release that is built from Git history on first use, and kept in <c>artifacts/releases</c>.</summary>
+/// <summary>A release that is built from Git history on first use, and then kept in the user's cache.</summary>
 internal sealed class Release
 {
     /// <summary>The highest protocol level of <see cref="Latest"/>.</summary>
@@ -54,7 +54,7 @@ internal sealed class Release
 
     private string BuildIfMissing(string target)
     {
-        var directory = Path.Combine(Repository.Artifacts("releases"), Commit);
+        var directory = Path.Combine(TestCache.Directory("releases"), Commit);
         if (Directory.Exists(directory)) return directory;
 
         // Inside the checkout, the old sources would inherit its build settings.
@@ -66,7 +66,7 @@ internal sealed class Release
             // An interrupted run must not leave a directory that looks complete.
             var staging = $"{directory}.{Guid.NewGuid():N}";
             CopyOutput(sources, staging);
-            Directory.Move(staging, directory);
+            TestCache.Publish(staging, directory);
             return directory;
         }
         finally

@@ -77,7 +77,7 @@ public sealed class S3Server : IDisposable
     private static async Task<string> Install()
     {
         if (SkipReasons.OnPath("minio")) return "minio";
-        var program = Path.Combine(AppContext.BaseDirectory, "minio");
+        var program = Path.Combine(TestCache.Directory("programs"), "minio");
         if (File.Exists(program)) return program;
         var (prefix, output) = ($"{program}-{Environment.ProcessId}", new ConcurrentQueue<string>());
         using var installer = new LaunchedProcess(
