@@ -10,30 +10,15 @@ permissions:
   contents: read
 
 jobs:
-  # Together, the Linux jobs run the same checks as .ci/run.
+  # The Linux jobs run in parallel, so they can afford all parts of the long tests.
   test:
     name: ${{ matrix.name }}
     strategy:
       fail-fast: false
       matrix:
+        name: [format test seeds, always, part-1, part-2, part-3, part-4, part-5, part-6]
+        os: [ubuntu-latest]
         include:
-          - name: default
-            os: ubuntu-latest
-            command: .ci/as-root ./build.sh test
-          - name: analyzers
-            os: ubuntu-latest
-            command: .ci/run format && dotnet build -c Release
-          - name: simulation
-            os: ubuntu-latest
-            command: ./build.sh test --long --filter 'FullyQualifiedName~Dynamo.Simulation'
-          - name: packages
-            os: ubuntu-latest
-            command: .ci/as-root ./build.sh test --long --filter 'FullyQualifiedName~Dynamo.Packages'
-          - name: clusters
-            os: ubuntu-latest
-            command: >-
-              RunAnalyzers=true .ci/as-root ./build.sh test --long
-              --filter 'FullyQualifiedName!~Dynamo.Simulation&FullyQualifiedName!~Dynamo.Packages'
           - name: windows
             os: windows-latest
             command: .\build.cmd test --all
@@ -52,20 +37,20 @@ jobs:
       - uses: actions/setup-dotnet@v4
         with:
           global-json-file: global.json
-      - if: matrix.name == 'packages'
+      - if: matrix.os == 'ubuntu-latest'
         uses: actions/cache@v4
         with:
-          path: artifacts/releases
-          key: releases-${{ hashFiles('tests/Dynamo.Packages.Tests/Release.cs') }}
+          path: artifacts/cache
+          key: releases-${{ matrix.name }}-${{ hashFiles('tests/Dynamo.Packages.Tests/Release.cs') }}
       # The tests install their S3 server with micromamba.
       - if: matrix.os == 'ubuntu-latest'
         uses: mamba-org/setup-micromamba@v2
       - if: matrix.os == 'ubuntu-latest'
         run: sudo apt-get update && sudo apt-get install -y python3-boto3
-      - run: ${{ matrix.command }}
+      - run: ${{ matrix.command || format('.ci/as-root .ci/run {0}', matrix.name) }}
         env:
-          DYNAMO_FAIL_ON_SKIP: ${{ matrix.os == 'ubuntu-latest' && '1' || '0' }}
-      - if: ${{ !cancelled() && matrix.name != 'analyzers' }}
+          XDG_CACHE_HOME: ${{ github.workspace }}/artifacts/cache
+      - if: ${{ !cancelled() }}
         uses: actions/upload-artifact@v4
         with:
           name: test-results-${{ matrix.name }}

@@ -35,7 +35,7 @@ jobs:
       - uses: actions/setup-dotnet@v4
         with:
           global-json-file: global.json
-      - run: dotnet test -c Release tests/Dynamo.Simulation.Tests --filter Schedule=Nightly
+      - run: ./build.sh test --filter Schedule=Nightly
 
   native:
     runs-on: ubuntu-latest

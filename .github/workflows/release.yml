@@ -31,12 +31,24 @@ jobs:
     needs: version
     uses: ./.github/workflows/ci.yml
 
+  # With the CI workflow and the native tests of the release job, this completes ".ci/run all".
+  searches:
+    needs: version
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-dotnet@v4
+        with:
+          global-json-file: global.json
+      - run: .ci/as-root .ci/run searches models
+
   platforms:
     needs: version
     uses: ./.github/workflows/platforms.yml
 
   release:
-    needs: [version, test, platforms]
+    needs: [version, test, searches, platforms]
     runs-on: ubuntu-latest
     timeout-minutes: 90
     steps:

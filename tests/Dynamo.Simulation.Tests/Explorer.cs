@@ -7,15 +7,15 @@ namespace Dynamo.Simulation.Tests;
 internal static class Explorer
 {
     private const string Usage = """
-        Usage: ./build.sh explore [--minutes 10] [--profile NAME,...]
+        Usage: ./build.sh explore [--minutes 10] [--seed N] [--profile NAME,...]
         Simulates random seeds of every profile, or of the given ones, and prints the command for each that fails.
-        Each profile runs at least once. The exit code is 1 if a seed failed.
+        Each profile runs at least once, and starts with --seed if that is given. The exit code is 1 if a seed failed.
         """;
 
     /// <summary>Runs the command, and returns its exit code.</summary>
     public static int Run(string[] args, TextWriter output)
     {
-        var minutes = 10.0;
+        var (minutes, first) = (10.0, (ulong)Random.Shared.Next());
         string[] known = [.. Simulations.Profiles.Select(static profile => profile.Name)];
         var profiles = known;
         foreach (var option in args.SelectMany(static argument => argument.Split('=', 2)).Chunk(2))
@@ -25,6 +25,8 @@ internal static class Explorer
                 case ["--minutes", var text]
                     when double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out minutes)
                         && minutes is >= 0 and <= 1e6:
+                    break;
+                case ["--seed", var seed] when ulong.TryParse(seed, CultureInfo.InvariantCulture, out first):
                     break;
                 case ["--profile", var names] when names.Split(',').All(known.Contains):
                     profiles = names.Split(',');
@@ -37,7 +39,6 @@ internal static class Explorer
             }
         }
 
-        var first = (ulong)Random.Shared.Next();
         output.WriteLine($"Simulating for {minutes} minutes, from seed {first} ...");
         return Run(profiles.SelectMany(name => VariantsOf(new(name, first))), TimeSpan.FromMinutes(minutes), output);
     }

@@ -17,6 +17,7 @@ public class ExplorerTests
     [InlineData("--minutes")]
     [InlineData("--minutes", "-1")]
     [InlineData("--minutes", "1,5")]
+    [InlineData("--seed", "-1")]
     [InlineData("--profile", "calm,storm")]
     public void Invalid_options_are_rejected(params string[] args) =>
         Assert.Equal(2, Explorer.Run(args, TextWriter.Null));

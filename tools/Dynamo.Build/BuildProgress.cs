@@ -14,10 +14,10 @@ internal sealed partial class BuildProgress : IDisposable
     private readonly Timer _timer;
     private volatile bool _hasPackages;
 
-    /// <param name="programs">The projects that are to be built, relative to the checkout; what they reference is built with them.</param>
+    /// <param name="programs">The projects to build, relative to the checkout or absolute, without their references.</param>
     public BuildProgress(IEnumerable<string> programs)
     {
-        _projects = CountWithReferences([.. programs.Select(Repository.At)]);
+        _projects = CountWithReferences([.. programs.Select(static path => Path.GetFullPath(path, Repository.Root))]);
         _timer = new Timer(_ => Report(), null, Interval, Interval);
     }
 

@@ -2,17 +2,18 @@ using Dynamo.Build;
 
 const string Usage = """
     Usage:
-      ./build.sh test [--quick | --long | --all | --native] [--filter EXPRESSION [--repeat TIMES]]
-          Builds everything and runs the tests of every feature, except for those in tests/long-tests.txt.
+      ./build.sh test [--quick | --long | --part PART | --all | --native] [--filter EXPRESSION [--repeat TIMES]]
+          Builds and runs the tests of every feature, except for those in tests/long-tests.txt.
           --all adds the analyzers and the long tests: packaging, upgrades, planted bugs and large batches of seeds.
-          --long runs only what --all adds, without the nightly searches for seeds.
+          --long runs only what --all adds, without the searches for seeds.
+          --part runs some of those: one of the equal parts 1 to 6, or "always", which every change must pass.
           --quick leaves out slow tests too, such as those that start node processes or a browser.
           --native compiles the native node and runs the tests of node processes on it. It needs Linux and gcc.
           EXPRESSION is dotnet test's own, such as FullyQualifiedName~Ring. By default it also selects long tests.
           --repeat runs the selected tests that many more times beside a busy thread per core, until one fails.
           The console's tests are skipped if Chromium is not found (set CHROMIUM if it is not on the PATH).
           The last line is "N passed, N failed, N skipped"; the exit code is 0 when nothing failed.
-      ./build.sh explore [--minutes 10] [--profile consistent,transactions,...]
+      ./build.sh explore [--minutes 10] [--seed N] [--profile consistent,transactions,...]
           Builds, simulates random seeds of every profile, and prints the command that reproduces each failure.
       ./build.sh models
           Checks the protocol models in tests/models, and that each planted bug fails them. It needs Spin, GCC and Bash.

@@ -1,5 +1,5 @@
-using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using System.Xml.Linq;
 
 namespace Dynamo.Build;
 
@@ -9,42 +9,36 @@ internal static partial class ProjectBuild
     // Only a guard against hangs: with analyzers, a full build takes eight minutes on two slow cores.
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(30);
 
-    private static readonly string[] Options = ["-c", Repository.Configuration, "-v:minimal", "-tl:off", "-nologo"];
+    // By default, the projects that a solution only references are built in their default configuration.
+    private static readonly string[] Options =
+    [
+        "-c", Repository.Configuration, "-p:ShouldUnsetParentConfigurationAndPlatform=false", "-v:minimal", "-tl:off",
+        "-nologo",
+    ];
 
-    /// <summary>Restores and builds the whole solution, and reports the progress.</summary>
-    public static DotNetRun Solution(CompilerServer compiler, bool analyzers)
-    {
-        using var progress = new BuildProgress(Project.InSolution(File.ReadAllText(Repository.Solution)));
-        return DotNet.Run(
-            Limit, progress.OnLine,
-            ["build", Repository.Solution, .. Options, .. compiler.Options, .. Checks(analyzers)]);
-    }
-
-    /// <summary>Restores and builds one project.</summary>
-    public static DotNetRun One(Project project, CompilerServer compiler, bool analyzers, params string[] options) =>
-        DotNet.Run(Limit, ["build", project.Path, .. Options, .. compiler.Options, .. Checks(analyzers), .. options]);
+    /// <summary>Whether the environment requests analyzers, so that all stages of CI share one build.</summary>
+    public static bool AlwaysRunsAnalyzers { get; } = Environment.GetEnvironmentVariable("RunAnalyzers") == "true";
 
     /// <summary>Restores and builds programs in one run of the SDK, and reports the progress.</summary>
     /// <remarks>
-    /// Analyzers take half of the build time and are skipped. The next build that runs them compiles everything again.
+    /// Analyzers take half of the build time. After a build without them, one with them compiles everything again.
     /// </remarks>
-    public static DotNetRun Programs(IEnumerable<string> projects, CompilerServer compiler, BuildProgress progress)
+    public static DotNetRun Programs(
+        IEnumerable<string> projects, CompilerServer compiler, BuildProgress progress, bool analyzers = false,
+        params string[] options)
     {
-        var filter = Path.Combine(Repository.Artifacts("build"), $"programs-{Environment.ProcessId}.slnf");
-        var solution = new JsonObject
-        {
-            ["path"] = Repository.Solution,
-            ["projects"] = new JsonArray([.. projects.Select(static path => JsonValue.Create(path.Replace('/', '\\')))]),
-        };
-        File.WriteAllText(filter, new JsonObject { ["solution"] = solution }.ToJsonString());
+        var solution = Path.Combine(Repository.Artifacts("build"), $"programs-{Environment.ProcessId}.slnx");
+        var paths = projects.Select(static path => new XAttribute("Path", Path.GetFullPath(path, Repository.Root)));
+        new XElement("Solution", paths.Select(static path => new XElement("Project", path))).Save(solution);
         try
         {
             return DotNet.Run(
-                Limit, progress.OnLine, ["build", filter, .. Options, .. compiler.Options, .. Checks(false)]);
+                Limit, progress.OnLine,
+                ["build", solution, .. Options, .. compiler.Options, .. Checks(analyzers), .. options]);
         }
         finally
         {
-            File.Delete(filter);
+            File.Delete(solution);
         }
     }
 
@@ -60,7 +54,9 @@ internal static partial class ProjectBuild
 
     // Like the analyzers, nullable analysis only produces warnings.
     private static string[] Checks(bool analyzers) =>
-        analyzers ? ["-p:RunAnalyzers=true"] : ["-p:RunAnalyzers=false", "-p:Features=run-nullable-analysis=never"];
+        analyzers || AlwaysRunsAnalyzers
+            ? ["-p:RunAnalyzers=true"]
+            : ["-p:RunAnalyzers=false", "-p:Features=run-nullable-analysis=never"];
 
     private static bool IsMultiNodePackage(string package) => package is "Akka.MultiNode.TestAdapter" or "Akka.Remote.TestKit";
 

@@ -36,6 +36,9 @@ internal sealed record TestOptions(string? Filter, TestScope Scope)
     /// <summary>The number of further rounds beside busy threads, or null for none.</summary>
     public int? Repeat { get; private init; }
 
+    /// <summary>One of <see cref="LongTests.Parts"/>, or null for all long tests.</summary>
+    public string? Part { get; private init; }
+
     /// <summary>Whether the build runs the analyzers, which doubles its duration.</summary>
     public bool RunsAnalyzers => Filter is null && Scope is TestScope.Long or TestScope.All;
 
@@ -47,6 +50,13 @@ internal sealed record TestOptions(string? Filter, TestScope Scope)
             return int.TryParse(args.ElementAtOrDefault(at + 1), CultureInfo.InvariantCulture, out var times)
                 && times > 0 && Parse([.. args[..at], .. args[(at + 2)..]]) is { Filter: not null, Repeat: null } rest
                 ? rest with { Repeat = times }
+                : null;
+        }
+
+        if (args is ["--part", var part, .. var others])
+        {
+            return LongTests.Parts.Contains(part) && Parse(["--long", .. others]) is { } longTests
+                ? longTests with { Part = part }
                 : null;
         }
 
@@ -69,7 +79,7 @@ internal sealed record TestOptions(string? Filter, TestScope Scope)
     {
         TestScope.All => true,
         TestScope.Native => Filter is not null || project == "Dynamo.Node.Tests",
-        TestScope.Long => longTests.HasAllOf(project) || longTests.NamesIn(project).Any(),
+        TestScope.Long => longTests.In(Part).Any(entry => entry.Project == project),
 
         // Every test of the node program starts processes.
         TestScope.Quick when project == "Dynamo.Node.Tests" => false,
@@ -79,13 +89,11 @@ internal sealed record TestOptions(string? Filter, TestScope Scope)
     /// <summary>Returns a project's filter expression for <c>dotnet test</c>, or null to run all its tests.</summary>
     public string? ExpressionFor(string project, LongTests longTests)
     {
-        var names = longTests.NamesIn(project).ToList();
         List<string> terms = Filter is null ? [] : [$"({Filter})"];
         if (Scope == TestScope.Quick) terms.Add("Speed!=Slow");
         if (Scope is TestScope.Quick or TestScope.Default)
-            terms.AddRange(names.Select(static name => $"FullyQualifiedName!~.{name}"));
-        if (Scope == TestScope.Long && !longTests.HasAllOf(project))
-            terms.Add($"({string.Join('|', names.Select(static name => $"FullyQualifiedName~.{name}"))})");
+            terms.AddRange(longTests.NamesIn(project).Select(static name => $"FullyQualifiedName!~.{name}"));
+        if (Scope == TestScope.Long && longTests.ExpressionFor(project, Part) is { } listed) terms.Add(listed);
 
         // After a change to the protocol, the search for a seed with a certain outcome can take thousands of runs.
         if (Scope == TestScope.Long) terms.Add("Schedule!=Nightly");

@@ -22,7 +22,7 @@ internal static class TestProject
     {
         var filter = options.ExpressionFor(project.Name, longTests);
         var factor = priority is null ? 1 : LowPriorityFactor;
-        var folder = Repository.Artifacts(options.Scope == TestScope.Long ? "test/long" : "test");
+        var folder = Repository.Artifacts(options.Scope == TestScope.Long ? $"test/long/{options.Part}" : "test");
         var file = Path.Combine(folder, project.Name + ".trx");
         // A run that dies early must not be judged by the results of the one before it.
         File.Delete(file);
@@ -34,7 +34,10 @@ internal static class TestProject
         ];
         if (filter is not null) arguments.AddRange(["--filter", filter]);
         arguments.AddRange(
-            ["--", "xUnit.DiagnosticMessages=true", $"xUnit.LongRunningTestSeconds={HangNotice.TotalSeconds:0}"]);
+        [
+            "--", "xUnit.DiagnosticMessages=true", $"xUnit.LongRunningTestSeconds={HangNotice.TotalSeconds:0}",
+            "xUnit.PreEnumerateTheories=false",
+        ]);
         var clock = Stopwatch.StartNew();
         var run = DotNet.Run(Limit * factor, priority, arguments);
         // With a filter that matches nothing in this project no file is written, and nothing is wrong.

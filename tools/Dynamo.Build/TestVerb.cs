@@ -6,6 +6,7 @@ namespace Dynamo.Build;
 /// <summary><c>test</c>: runs the solution's tests and the multi-node specs.</summary>
 internal static class TestVerb
 {
+    // It is outside the solution, because not every feed has its packages.
     private const string Specs = "tests/Dynamo.MultiNode.Tests/Dynamo.MultiNode.Tests.csproj";
 
     // These use virtual time, so they can run at low priority alongside all others.
@@ -17,13 +18,9 @@ internal static class TestVerb
     // Longest first, so that no project runs alone at the end. Unlisted projects follow.
     private static readonly string[] Order =
     [
-        "Dynamo.Node.Tests", "Dynamo.Http.Tests", "Dynamo.Storage.Tests", "Dynamo.Cli.Tests",
-        "Dynamo.Embedded.Tests", "Dynamo.Client.Tests", "Dynamo.Actors.Tests",
+        "Dynamo.Node.Tests", "Dynamo.Client.Tests", "Dynamo.Cli.Tests", "Dynamo.Http.Tests", "Dynamo.DynamoDb.Tests",
+        "Dynamo.Actors.Tests", "Dynamo.MultiNode.Tests", "Dynamo.Embedded.Tests", "Dynamo.Storage.Tests",
     ];
-
-    // Tests of real nodes time out if more than two projects compete for two cores. xUnit runs a test per core in each
-    // project, so the number of projects must grow more slowly than the cores.
-    private static readonly int ParallelProjects = Math.Clamp(Environment.ProcessorCount / 2, 2, 4);
 
     /// <summary>Runs the verb.</summary>
     /// <returns>The exit code: 0 when everything was built and no test failed.</returns>
@@ -32,14 +29,13 @@ internal static class TestVerb
         if (TestOptions.Parse(args) is not { } options)
         {
             Console.Error.WriteLine(
-                "test accepts one of --quick, --long, --all and --native, and --filter EXPRESSION, which may have "
-                + "--repeat TIMES.");
+                "test accepts one of --quick, --long, --part PART, --all and --native, followed by --filter EXPRESSION, "
+                + $"which may have --repeat TIMES. The parts are {string.Join(", ", LongTests.Parts)}.");
             return 2;
         }
 
         var (total, longTests, clock) = (new Tally(), LongTests.Load(), Stopwatch.StartNew());
-        var analyzers = options.RunsAnalyzers || Environment.GetEnvironmentVariable("RunAnalyzers") == "true";
-        var tests = Build(total, project => options.Includes(project.Name, longTests), analyzers);
+        var tests = Build(total, options, longTests);
         if (options.Scope == TestScope.Native && tests.Count > 0 && Steps.Run(NativeNode.BuildForTests) != 0) return 1;
         var built = clock.Elapsed;
         if (options.Repeat is { } times) RepeatUnderLoad(times, tests, options, longTests, total);
@@ -65,7 +61,7 @@ internal static class TestVerb
         Task.WaitAll(
         [
             simulations,
-            .. Enumerable.Range(0, ParallelProjects).Select(_ => StartWorker([foreground, background], null)),
+            .. Enumerable.Range(0, ParallelProjects(options)).Select(_ => StartWorker([foreground, background], null)),
         ]);
 
         Task StartWorker(ConcurrentQueue<Project>[] queues, ProcessPriorityClass? priority) => Task.Factory.StartNew(
@@ -81,6 +77,11 @@ internal static class TestVerb
             }
         }
     }
+
+    // The long tests of real nodes time out if more than two projects compete for two cores, whereas the others mostly
+    // wait. xUnit runs a test per core in each project, so the number of projects must grow more slowly than the cores.
+    private static int ParallelProjects(TestOptions options) => Math.Clamp(
+        Environment.ProcessorCount / 2, options.Scope is TestScope.Quick or TestScope.Default ? 3 : 2, 4);
 
     // Stops at the first failure, so that its results stay in artifacts/test.
     private static void RepeatUnderLoad(
@@ -121,29 +122,30 @@ internal static class TestVerb
         return taken;
     }
 
-    // The test projects that were built.
-    private static List<Project> Build(Tally total, Func<Project, bool> isIncluded, bool analyzers)
+    // Returns the test projects that were built.
+    private static List<Project> Build(Tally total, TestOptions options, LongTests longTests)
     {
         Console.WriteLine("Building ...");
+        var analyzers = options.RunsAnalyzers || ProjectBuild.AlwaysRunsAnalyzers;
+        var solution = Project.InSolution();
+        var tests = solution.Append(Project.Load(Repository.At(Specs)))
+            .Where(project => project.IsTest && options.Includes(project.Name, longTests)).ToList();
+
+        // Long tests also pack and start projects that they do not reference.
+        var needsAll = analyzers || options.Scope is not (TestScope.Quick or TestScope.Default);
+        List<string> projects = [.. tests.Concat(needsAll ? solution : []).Select(static p => p.Path).Distinct()];
         using var compiler = new CompilerServer();
-        var tests = Project.InSolution().Where(static p => p.IsTest).Where(isIncluded).ToList();
-        var build = ProjectBuild.Solution(compiler, analyzers);
-        if (!build.Succeeded)
+        using var progress = new BuildProgress(projects);
+        var build = ProjectBuild.Programs(projects, compiler, progress, analyzers);
+        if (ProjectBuild.MissingPackages(build) is [_, ..] missing)
         {
-            total.FailBuild(tests, build);
-            return [];
+            Console.WriteLine(
+                $"The multi-node specs run on a stand-in, because no package feed holds {string.Join(", ", missing)}.");
+            build = ProjectBuild.Programs(projects, compiler, progress, analyzers, "-p:MultiNodeStandIn=true");
         }
 
-        var specs = Project.Load(Repository.At(Specs));
-        if (!isIncluded(specs)) return tests;
-        var kit = ProjectBuild.One(specs, compiler, analyzers);
-        var missing = ProjectBuild.MissingPackages(kit);
-        Console.WriteLine(missing.Count == 0
-            ? "The multi-node specs run on Akka.NET's test kit."
-            : $"The multi-node specs run on a stand-in, because no package feed holds {string.Join(", ", missing)}.");
-        if (missing.Count > 0) kit = ProjectBuild.One(specs, compiler, analyzers, "-p:MultiNodeStandIn=true");
-        if (kit.Succeeded) tests.Add(specs);
-        else total.FailBuild([specs], kit);
-        return tests;
+        if (build.Succeeded) return tests;
+        total.FailBuild(tests, build);
+        return [];
     }
 }

@@ -32,6 +32,9 @@ public class TestOptionsTests
     [InlineData("--fast")]
     [InlineData("--filter", "--quick")]
     [InlineData("--all", "--quick")]
+    [InlineData("--part")]
+    [InlineData("--part", "0")]
+    [InlineData("--part", "1", "--quick")]
     [InlineData("--repeat", "3")]
     [InlineData("--filter", "a", "--repeat")]
     [InlineData("--filter", "a", "--repeat", "0")]
@@ -43,6 +46,33 @@ public class TestOptionsTests
     [InlineData("--repeat", "3", "--filter=a")]
     public void Filtered_tests_can_be_repeated(params string[] args) =>
         Assert.True(TestOptions.Parse(args) is { Filter: "a", Repeat: 3, Scope: TestScope.All });
+
+    [Theory]
+    [InlineData("1", "((FullyQualifiedName!~.A&FullyQualifiedName!~.A.b))")]
+    [InlineData("2", "((FullyQualifiedName~.A&FullyQualifiedName!~.A.b))")]
+    [InlineData("always", "(FullyQualifiedName~.A.b)")]
+    public void A_test_runs_in_the_part_of_its_most_specific_line(string part, string expression) => Assert.Equal(
+        $"{expression}&Schedule!=Nightly",
+        TestOptions.Parse(["--part", part])!
+            .ExpressionFor("Dynamo.Some.Tests", new(["Some 30", "Some A", "Some A.b always"])));
+
+    [Fact]
+    public void The_parts_are_equally_long_and_have_each_line_once()
+    {
+        var tests = LongTests.Load();
+        Assert.Equal(tests.Entries.Count, tests.Entries.DistinctBy(static entry => (entry.Project, entry.Name)).Count());
+        Assert.Equivalent(tests.Entries, LongTests.Parts.SelectMany(tests.In), strict: true);
+        var seconds = LongTests.Parts.SkipLast(1).Select(part => tests.In(part).Sum(static e => e.Seconds!.Value)).ToList();
+        Assert.InRange(seconds.Max(), 1, seconds.Min() * 1.1);
+    }
+
+    [Fact]
+    public void CI_runs_every_part()
+    {
+        Assert.Contains($"\nparts={LongTests.PartCount}\n", File.ReadAllText(Repository.At(".ci/run")));
+        var workflow = File.ReadAllText(Repository.At(".github/workflows/ci.yml"));
+        Assert.All(Enumerable.Range(1, LongTests.PartCount), part => Assert.Contains($"part-{part}", workflow));
+    }
 
     [Fact]
     public void Every_entry_in_the_list_of_long_tests_exists()
