@@ -6,7 +6,7 @@ namespace Dynamo.Tests;
 
 internal static class EmbeddedWaits
 {
-    /// <summary>Waits until the running nodes agree on the level, and every owner has applied what was written.</summary>
+    /// <summary>Waits until the running nodes agree on the level, and every owner has applied all writes.</summary>
     public static Task WhenReplicated(this EmbeddedCluster cluster) => Eventually(
         "every owner has every write",
         () => Replication.IsComplete(cluster.Nodes.Select(static member => ((EmbeddedNodePort)member.Port).Node)

@@ -75,7 +75,8 @@ internal sealed class TestClock : TimeProvider
         }
 
         public void Schedule() => _real.Change(
-            TimeSpan.FromMilliseconds(Math.Max(0, Math.Ceiling(Remaining.TotalMilliseconds))), Timeout.InfiniteTimeSpan);
+            TimeSpan.FromMilliseconds(Math.Max(0, Math.Ceiling(Remaining.TotalMilliseconds))),
+            Timeout.InfiniteTimeSpan);
 
         public void Dispose()
         {
@@ -106,7 +107,8 @@ internal sealed class TestClock : TimeProvider
                     return;
                 }
 
-                Change(_period > 0 ? TimeSpan.FromTicks(_period) : Timeout.InfiniteTimeSpan, TimeSpan.FromTicks(_period));
+                var period = _period > 0 ? TimeSpan.FromTicks(_period) : Timeout.InfiniteTimeSpan;
+                Change(period, period);
             }
 
             _callback();

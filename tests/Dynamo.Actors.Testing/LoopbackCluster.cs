@@ -82,7 +82,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
         if (Settings.FormatLevel > 0) await WhenLevelIsAgreed();
     }
 
-    /// <summary>Waits until the running nodes agree on the level, and every owner has applied what was written.</summary>
+    /// <summary>Waits until the running nodes agree on the level, and every owner has applied all writes.</summary>
     public Task WhenReplicated() => Eventually(
         "every owner has every write",
         () => Replication.IsComplete(

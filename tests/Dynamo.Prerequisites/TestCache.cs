@@ -1,6 +1,6 @@
 namespace Dynamo.Prerequisites;
 
-/// <summary>The directory that all clones share for what tests build or install. It can be deleted at any time.</summary>
+/// <summary>The directory that all clones share for what tests build or install. It is safe to delete.</summary>
 public static class TestCache
 {
     private static readonly string Root = Path.Combine(

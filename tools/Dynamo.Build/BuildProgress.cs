@@ -14,7 +14,7 @@ internal sealed partial class BuildProgress : IDisposable
     private readonly Timer _timer;
     private volatile bool _hasPackages;
 
-    /// <param name="programs">The projects to build, relative to the checkout or absolute, without their references.</param>
+    /// <param name="programs">The paths of the projects to build, without those that they reference.</param>
     public BuildProgress(IEnumerable<string> programs)
     {
         _projects = CountWithReferences([.. programs.Select(static path => Path.GetFullPath(path, Repository.Root))]);

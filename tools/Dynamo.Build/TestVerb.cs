@@ -29,7 +29,7 @@ internal static class TestVerb
         if (TestOptions.Parse(args) is not { } options)
         {
             Console.Error.WriteLine(
-                "test accepts one of --quick, --long, --part PART, --all and --native, followed by --filter EXPRESSION, "
+                "test accepts one of --quick, --long, --part PART, --all and --native, then --filter EXPRESSION, "
                 + $"which may have --repeat TIMES. The parts are {string.Join(", ", LongTests.Parts)}.");
             return 2;
         }

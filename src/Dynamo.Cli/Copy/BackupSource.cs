@@ -195,5 +195,6 @@ internal sealed class BackupSource : ICopySource
 /// <summary>The local time, by which a copy judges expiry and numbers its runs.</summary>
 internal static class CopyClock
 {
-    public static Instant Now => new((Time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
+    public static Instant Now =>
+        new((Time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
 }

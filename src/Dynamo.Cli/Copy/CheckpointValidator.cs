@@ -77,7 +77,8 @@ internal sealed class CheckpointValidator(
     private void CheckDynamoSource(bool deletes)
     {
         var (stores, time) = source is BackupSource backups
-            ? (backups.Stores, backups.TakenAt) : (((DynamoSource)source).Stores, Time.GetUtcNow().UtcDateTime - ClockSkew);
+            ? (backups.Stores, backups.TakenAt)
+            : (((DynamoSource)source).Stores, Time.GetUtcNow().UtcDateTime - ClockSkew);
         var copied = new DateTime(long.Parse(checkpoint.GetSetting(SourceTime) ?? "0", CultureInfo.InvariantCulture));
 
         // Whatever an older backup lacks would be treated as removed from the source.

@@ -68,7 +68,11 @@ internal sealed record ClusterHealth(
             using var client = (await members.Connect(member.Name, member.Url, NodeTimeout, cancel)).Client;
             var askedAt = Time.GetUtcNow().UtcDateTime;
             return await client.Json("/admin/node", cancel) is JsonObject report
-                ? new MemberReport(member, report, null) { AskedAt = askedAt, ReceivedAt = Time.GetUtcNow().UtcDateTime }
+                ? new MemberReport(member, report, null)
+                {
+                    AskedAt = askedAt,
+                    ReceivedAt = Time.GetUtcNow().UtcDateTime,
+                }
                 : new MemberReport(member, null, "Its status is not a JSON object.");
         }
         catch (CommandFailure failure)

@@ -89,5 +89,6 @@ internal sealed class EventFile
     }
 
     /// <summary>Appends an event as one line.</summary>
-    public void Add(NodeEvent nodeEvent) => _log.Add(EventText.Line(LogFormat.Text, Time.GetUtcNow().UtcDateTime, nodeEvent));
+    public void Add(NodeEvent nodeEvent) =>
+        _log.Add(EventText.Line(LogFormat.Text, Time.GetUtcNow().UtcDateTime, nodeEvent));
 }

@@ -34,7 +34,8 @@ internal sealed class Readiness(IReadOnlyList<(string Name, Uri Url)> nodes, IRe
     private async Task WaitFor(int index, CancellationToken cancel)
     {
         using var client = new NodeClient(nodes[index].Url, timeout: TimeSpan.FromSeconds(5));
-        while ((_missing[index] = await UnmetCondition(client, index, cancel)) is not null) await Task.Delay(PollInterval, Time, cancel);
+        while ((_missing[index] = await UnmetCondition(client, index, cancel)) is not null)
+            await Task.Delay(PollInterval, Time, cancel);
     }
 
     private async Task<string?> UnmetCondition(NodeClient client, int index, CancellationToken cancel)

@@ -115,7 +115,8 @@ public sealed partial class DynamoClient
     private async Task<ReadAnswer?> ReadIfMatching(
         Key key, string field, IndexPlace match, CancellationToken cancellationToken)
     {
-        var read = await ReadOrThrow(key, GetOptions.None, new Call(Timeout, Time), cancellationToken).ConfigureAwait(false);
+        var read = await ReadOrThrow(key, GetOptions.None, new Call(Timeout, Time), cancellationToken)
+            .ConfigureAwait(false);
         if (ValueOf(read) is not { } value) return null;
         return IndexField.IsBuiltIn(field) || IndexRows.Has(WithIndexTerms(key, value), field, match.Term.Span)
             ? read

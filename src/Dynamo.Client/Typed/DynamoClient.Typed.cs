@@ -93,7 +93,9 @@ public sealed partial class DynamoClient
     /// <inheritdoc cref="Read{T}(string,string,GetOptions,CancellationToken)"/>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public async Task<Value?> Read(Key key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
-        ValueOf(await ReadOrThrow(key, options ?? GetOptions.None, new Call(options?.Timeout ?? Timeout, Time), cancellationToken).ConfigureAwait(false));
+        ValueOf(await ReadOrThrow(
+            key, options ?? GetOptions.None, new Call(options?.Timeout ?? Timeout, Time), cancellationToken)
+            .ConfigureAwait(false));
 
     /// <summary>Writes a value, replacing the key's current value.</summary>
     /// <inheritdoc cref="Write{T}(string,string,T,PutOptions,CancellationToken)"/>

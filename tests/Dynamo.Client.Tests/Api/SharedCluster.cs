@@ -8,8 +8,8 @@ public sealed class SharedCluster : IAsyncLifetime
 {
     public EmbeddedCluster Cluster { get; } = Start();
 
-    public static EmbeddedCluster Start(int nodes = 3, TimeProvider? time = null) =>
-        EmbeddedCluster.Start(new EmbeddedOptions { Nodes = nodes, Partitions = 16, Time = time ?? TimeProvider.System });
+    public static EmbeddedCluster Start(int nodes = 3, TimeProvider? time = null) => EmbeddedCluster.Start(
+        new EmbeddedOptions { Nodes = nodes, Partitions = 16, Time = time ?? TimeProvider.System });
 
     public static string[] Union(string[] a, string[] b) => [.. a.Union(b).Order(StringComparer.Ordinal)];
 

@@ -60,9 +60,9 @@ public class TestOptionsTests
     public void The_parts_are_equally_long_and_have_each_line_once()
     {
         var tests = LongTests.Load();
-        Assert.Equal(tests.Entries.Count, tests.Entries.DistinctBy(static entry => (entry.Project, entry.Name)).Count());
+        Assert.Distinct(tests.Entries.Select(static entry => (entry.Project, entry.Name)));
         Assert.Equivalent(tests.Entries, LongTests.Parts.SelectMany(tests.In), strict: true);
-        var seconds = LongTests.Parts.SkipLast(1).Select(part => tests.In(part).Sum(static e => e.Seconds!.Value)).ToList();
+        var seconds = LongTests.Parts.SkipLast(1).Select(part => tests.In(part).Sum(static e => e.Seconds!.Value));
         Assert.InRange(seconds.Max(), 1, seconds.Min() * 1.1);
     }
 
