@@ -16,7 +16,8 @@ public sealed class FollowTests : MockSourceFixture
     [Fact]
     public async Task Every_write_arrives_despite_splits_throttling_and_expired_tokens_and_iterators()
     {
-        var (random, calls, scans, reads) = (new Random(7), 0, 0, 0);
+        // The stream is read during the scan, so each expiry is tied to a run. Otherwise one run could get both.
+        var (random, calls, scans, reads, run) = (new Random(7), 0, 0, 0, 1);
         Source.Status = "ENABLING";
         Source.OnCall = operation =>
         {
@@ -27,12 +28,15 @@ public sealed class FollowTests : MockSourceFixture
             if (operation != "GetRecords") return null;
             if (++reads is 3 or 9 or 25) Source.Split();
             if (reads is 12) Source.ExpireIterators();
-            if (reads is 40) Source.Disable();
-            return reads switch { 6 => "LimitExceededException", 8 => "InternalServerError", 20 => Expired, _ => null };
+            if (reads >= 40 && run == 3) Source.Disable();
+            if (reads >= 20 && run == 2) return Expired;
+            return reads switch { 6 => "LimitExceededException", 8 => "InternalServerError", _ => null };
         };
 
         Assert.Contains("Renew the credentials", Exits(1, await Follow()).Error);
+        run = 2;
         Assert.Contains("Renew the credentials", Exits(1, await Follow()).Error);
+        run = 3;
         Assert.Contains("all of its changes are copied", Exits(0, await Follow()).Text);
 
         Assert.Equal(Source.States, await States(Target));
