@@ -18,13 +18,8 @@ var signalDebounce = TimeSpan.FromSeconds(1);
 using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
 
-// On Windows, SIGHUP means that the console is closing.
 var started = new TaskCompletionSource<HostedNode>(TaskCreationOptions.RunContinuationsAsynchronously);
-using var hangUp = OperatingSystem.IsWindows() ? null : PosixSignalRegistration.Create(PosixSignal.SIGHUP, context =>
-{
-    context.Cancel = true;
-    _ = Reload();
-});
+using var hangUp = Signals.OnHangUp(() => _ = Reload());
 
 UnicodeConsole.Enable();
 try

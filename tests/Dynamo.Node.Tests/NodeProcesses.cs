@@ -51,6 +51,9 @@ public sealed class NodeProcesses : IAsyncDisposable
     /// <summary>A configuration file that all nodes read, or "" for none.</summary>
     public string Config { get; init; } = "";
 
+    /// <summary>A command that starts each node by replacing itself, such as <c>nohup</c>.</summary>
+    public string[] Wrapper { get; init; } = [];
+
     /// <summary>Additional environment variables for the nodes.</summary>
     public IReadOnlyDictionary<string, string> Environment { get; init; } = new Dictionary<string, string>();
 
@@ -223,6 +226,7 @@ public sealed class NodeProcesses : IAsyncDisposable
 
     private string[] Command(int node, string[] settings) =>
     [
+        .. Wrapper,
         .. TestedNode.CommandOf(Program),
         .. Config.Length > 0 ? (string[])["--config", Config] : [],
         "-D", $"dynamo.node.name={Name(node)}",

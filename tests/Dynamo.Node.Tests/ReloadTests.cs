@@ -81,7 +81,8 @@ public sealed class ReloadTests(ITestOutputHelper output) : IAsyncLifetime
     [UnixFact]
     public async Task A_signal_revokes_a_token_on_open_connections_and_changes_the_log_level()
     {
-        await Start(1, "dynamo.riak.port", "dynamo.http.tokens = [{ name = app, token = abc, may = read }]");
+        // Under nohup, the node inherits SIGHUP as ignored.
+        await Start(1, "dynamo.riak.port", "dynamo.http.tokens = [{ name = app, token = abc, may = read }]", "nohup");
         using var riak = new TcpClient("127.0.0.1", _ports[0]);
         Assert.Equal(254, await Exchange([253, 10, 0, 18, 3, .. "abc"u8]));
         Assert.Equal(8, await Exchange([7]));
@@ -115,10 +116,10 @@ public sealed class ReloadTests(ITestOutputHelper output) : IAsyncLifetime
         }
     }
 
-    private async Task Start(int count, string portSetting, string settings)
+    private async Task Start(int count, string portSetting, string settings, params string[] wrapper)
     {
         Save(settings);
-        _nodes = new NodeProcesses(output, count, 0, "dynamo.cluster.partitions=8") { Config = _file };
+        _nodes = new NodeProcesses(output, count, 0, "dynamo.cluster.partitions=8") { Config = _file, Wrapper = wrapper };
         for (var node = 0; node < count; node++) _nodes.Start(node, $"{portSetting}={_ports[node]}");
         for (var node = 0; node < count; node++) await _nodes.WhenLogged(node, "listening on");
     }
