@@ -33,7 +33,8 @@ public sealed class ReleasedDataTests(ITestOutputHelper output)
         await Assert.AllAsync(responses, (expected, i) => Check(http, nodes.Url(i % nodes.Count), expected));
     }
 
-    // Node 4 is out, so fallback voters hold its replicas of 100 items. Their table has a paused trigger.
+    // Node 4 is out, so fallback voters hold its replicas of 100 items. Their table has a trigger, which stops
+    // because nodes with other addresses may be a copy.
     [Fact]
     public async Task A_healed_cluster_keeps_its_fallback_voters_and_its_trigger()
     {
@@ -47,7 +48,7 @@ public sealed class ReleasedDataTests(ITestOutputHelper output)
         await Eventually("node4 is reported as healed", async () =>
             $"{(await nodes.Admin(0, "/admin/node"))?.GetProperty("findings")}".Contains("\"healed\""));
         var triggers = await ProgramRun.Of(ProgramRun.Cli, ["trigger", "list", "--url", nodes.Url(0)]);
-        Assert.Contains("orders hook: paused", triggers.Output);
+        Assert.Contains("orders hook: stopped, to http://127.0.0.1:26170/", triggers.Output);
 
         nodes.Start(3);
         await nodes.WhenSettled();
