@@ -69,7 +69,14 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool shares
             return;
         }
 
-        Wiring.Store.Enqueue(changes, result => _self.Tell(new Written(this, id, result)), _failuresBeforeInput);
+        Wiring.Store.Enqueue(changes, OnWritten, _failuresBeforeInput);
+        Wiring.Writes.OnStarted();
+
+        void OnWritten(WriteResult result)
+        {
+            Wiring.Writes.OnEnded(result);
+            _self.Tell(new Written(this, id, result));
+        }
     }
 
     protected override void OnReceive(object message) => Step(message);

@@ -55,6 +55,8 @@ internal sealed class NodeWiring : IMailboxes
 
     public IStorageEngine Store { get; }
 
+    public WriteCounter Writes { get; } = new();
+
     public NodeClock Clock { get; }
 
     public NodeTelemetry Telemetry { get; }

@@ -29,6 +29,7 @@ internal sealed class RingActor : MachineActor
         _ready = ready;
         _ring = ring;
         ring.Clocks.Stepped = () => wiring.Clock.Stepped;
+        ring.Fitness.Writes = wiring.Writes.Read;
         ring.Membership.MayLeave = next => wiring.State.MayLeave?.Invoke(next) ?? true;
     }
 

@@ -49,8 +49,9 @@ internal sealed class LowDisks(NodeId self, IDiskReserve? disk)
             var owners = GroupOwners.Of(view, key);
             var majority = (owners.Length / 2) + 1;
 
-            // The pages of a change log are spread over all partitions.
-            List<NodeId> low = [.. (isCaptured ? view.Everybody : owners).Where(IsLow)];
+            // The pages of a change log are spread over all partitions, but not over the members that are out.
+            var needed = isCaptured ? view.Everybody.Where(node => !view.Out.IsOut(node)).Union(owners) : owners;
+            List<NodeId> low = [.. needed.Where(IsLow)];
             var down = owners.Count(owner => !view.IsReachable(owner) && !IsLow(owner));
             var needsLowDisk = view.ConsistentTypeOf(key.Bucket) is null
                 ? low.Count >= majority

@@ -62,6 +62,7 @@ public sealed class ClusterView
         RemoteCluster = from.RemoteCluster;
         VoterId = from.VoterId;
         Out = from.Out;
+        Impaired = from.Impaired;
         _reachable = [.. from._reachable];
         foreach (var node in unreachable)
             if (Ring.IndexOf(node) is >= 0 and var index && index != SelfIndex) _reachable[index] = false;
@@ -129,6 +130,12 @@ public sealed class ClusterView
 
     /// <inheritdoc cref="OutSet"/>
     internal OutSet Out { get => _primary?.Out ?? field; init; } = OutSet.Empty;
+
+    /// <summary>The members, possibly including this node, that cannot store votes or that keep failing.</summary>
+    internal ImmutableArray<NodeId> Impaired { get => _primary?.Impaired ?? field; init; } = [];
+
+    /// <summary>Returns whether a member can be relied on to vote.</summary>
+    internal bool IsFit(NodeId node) => IsReachable(node) && !Impaired.Contains(node);
 
     /// <summary>Returns the consistent type of a bucket, or null for an ordinary bucket.</summary>
     internal ConsistentType? ConsistentTypeOf(string bucket) => TypedBucket.IsTyped(bucket) && !ConsistentTypes.IsEmpty

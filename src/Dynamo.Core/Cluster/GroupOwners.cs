@@ -93,17 +93,26 @@ internal static class GroupOwners
         if (!set.Obeys(HealingRule.KeepSize)) return target.RemoveAll(set.IsOut);
 
         // A target that cannot be reached would also hold up the group's repairs.
-        return target.All(IsReady) ? target : set.Substitute(ring, partition, owners, StaysOut);
+        if (target.All(IsReady)) return target;
+        target = set.Substitute(ring, partition, owners, StaysOut);
+
+        // A return can change the fallbacks of other members, which must not cost the group a working voter either.
+        var mayStay = current.Epoch > 0 && current.Voters.Length == owners.Length
+            && current.Nodes.All(node => ring.IndexOf(node) >= 0);
+        return target.All(IsReady) || !mayStay ? target : [.. current.Nodes];
 
         bool StaysOut(OutMember member) =>
-            current.IndexOf(member.Node) < 0 && !(member.IsReturning && view.IsReachable(member.Node));
+            current.IndexOf(member.Node) < 0 && !(member.IsReturning && MayGain(member.Node));
 
         // Stale gossip would otherwise move groups back and forth.
         bool LosesVote(OutMember member) =>
-            !member.IsReturning && !(view.IsReachable(member.Node) && set.Obeys(HealingRule.KeepReachableVoters));
+            !member.IsReturning && !(view.IsFit(member.Node) && set.Obeys(HealingRule.KeepReachableVoters));
 
-        bool IsReady(NodeId node) => owners.Contains(node) || current.IndexOf(node) >= 0
-            || (view.IsReachable(node) && !(set.FullDisks.Contains(node) && set.Obeys(HealingRule.RecheckDisks)));
+        bool IsReady(NodeId node) =>
+            current.IndexOf(node) >= 0 || (owners.Contains(node) && !set.Contains(node)) || MayGain(node);
+
+        bool MayGain(NodeId node) => (set.Obeys(HealingRule.NeedFitGainer) ? view.IsFit(node) : view.IsReachable(node))
+            && !(set.FullDisks.Contains(node) && set.Obeys(HealingRule.RecheckDisks));
     }
 
     // Losing a zone must not cost the group its majority, so without two suitable nodes it keeps its size.

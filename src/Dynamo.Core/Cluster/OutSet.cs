@@ -96,4 +96,9 @@ internal enum HealingRule
     AwaitFallback,
     AwaitVoters,
     NeedStore,
+    AddUpUnfitTime,
+    NoUnfitVeto,
+    NeedFitGainer,
+    ReturnNeedsRoom,
+    KeepCopyUntilReturned,
 }

@@ -20,6 +20,7 @@ internal static class Upgrades
         (11, "Exact ranking in vector searches, and conditions other than equalities"),
         (11, "Less polling by global tables"),
         (11, "A fallback to one replica that does not repeat the .NET client's put"),
+        (12, "Healing around a node that keeps crashing, or whose disk fails or stalls"),
     ];
 
     /// <summary>Returns whether only a finalization can raise the given level to this release's.</summary>

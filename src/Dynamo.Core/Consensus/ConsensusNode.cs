@@ -230,6 +230,9 @@ internal sealed class ConsensusNode
         node == Self || View.IsReachable(node) || View.Rings?.Leaving.Contains(node) == true
         || View.Rejoining.Contains(node);
 
+    /// <inheritdoc cref="ClusterView.IsFit"/>
+    public bool IsFit(NodeId node) => IsReachable(node) && !View.Impaired.Contains(node);
+
     public bool ReachesMajority(GroupConfiguration configuration)
     {
         var reachable = 0;

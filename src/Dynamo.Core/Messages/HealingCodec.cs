@@ -34,7 +34,7 @@ internal static class HealingCodec
         foreach (var member in report.Members)
         {
             to.Text(member.Node.Name);
-            to.Bool(member.IsReachable);
+            to.Bool(member.IsFit);
             to.Signed(member.Duration.Ticks);
             to.Count(member.Votes.Substituted);
             to.Bool(member.Votes.AreBack);
@@ -42,6 +42,16 @@ internal static class HealingCodec
 
         to.Signed(report.LargestBytes);
     }
+
+    public static void Write(WireWriter to, FitnessNotice notice)
+    {
+        to.Bool(notice.IsFit);
+        to.Signed(notice.FitFor.Ticks);
+        to.Bool(notice.WantsReply);
+    }
+
+    public static FitnessNotice ReadNotice(ref WireReader from) =>
+        new(from.Bool(), new TimeSpan(from.Signed()), from.Bool());
 
     public static HealingGossip ReadGossip(ref WireReader from)
     {

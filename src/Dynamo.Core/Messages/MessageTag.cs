@@ -112,6 +112,7 @@ internal enum MessageTag : byte
     DiskNotice = 212,
     HealingGossip = 213,
     HealingReport = 214,
+    FitnessNotice = 215,
     RangeCheck = 220,
     RangeCheckReply = 221,
     CopyGet = 230,

@@ -238,6 +238,9 @@ public static partial class WireCodec
             case HealingReport m:
                 HealingCodec.Write(to, m);
                 break;
+            case FitnessNotice m:
+                HealingCodec.Write(to, m);
+                break;
             case DiskNotice m:
                 to.Bool(m.IsLow);
                 break;
@@ -373,6 +376,7 @@ public static partial class WireCodec
             MessageTag.NodeStoppingReply => new NodeStoppingReply(from.Bool()),
             MessageTag.HealingGossip => HealingCodec.ReadGossip(ref from),
             MessageTag.HealingReport => HealingCodec.ReadReport(ref from),
+            MessageTag.FitnessNotice => HealingCodec.ReadNotice(ref from),
             MessageTag.DiskNotice => new DiskNotice(from.Bool()),
             MessageTag.CopyGet => ReadCopyGet(ref from),
             MessageTag.CopyGetReply => ReadCopyPage(ref from),

@@ -73,6 +73,8 @@ internal sealed class ClusterViewManager : INodeMachine
 
     public ClockWatch Clocks => _clocks;
 
+    public FitnessMonitor Fitness => _healer.Fitness;
+
     /// <inheritdoc cref="FailureDetector.Health"/>
     public LocalHealth Health => _detector.Health;
 
@@ -143,7 +145,7 @@ internal sealed class ClusterViewManager : INodeMachine
             case MessageRoom.Membership when message is DurabilityReply reply:
                 foreach (var creation in _creations) creation.OnReply(from, reply);
                 break;
-            case MessageRoom.Membership when message is HealingGossip or HealingReport or VotesTallied:
+            case MessageRoom.Membership when message is HealingGossip or HealingReport or FitnessNotice or VotesTallied:
                 _healer.OnMessage(from, message, now, effects);
                 break;
             case MessageRoom.Membership when message is StoreFilled && _gossip.IsRefreshing:
@@ -365,7 +367,7 @@ internal sealed class ClusterViewManager : INodeMachine
         if (_wasRefreshing != _gossip.IsRefreshing) _revision = -1;
         _wasRefreshing = _gossip.IsRefreshing;
         if (_revision == _detector.Revision && View is { } view && ReferenceEquals(view.Buckets, buckets)
-            && ReferenceEquals(view.Out, _healer.Out)
+            && ReferenceEquals(view.Out, _healer.Out) && view.Impaired == Fitness.Impaired
             && view.Clock == _clocks.Verdict && view.Ways == _clocks.Ways && view.VoterId == Membership.VoterId) return;
         _revision = _detector.Revision;
         var rings = Rings;
@@ -373,6 +375,7 @@ internal sealed class ClusterViewManager : INodeMachine
         {
             VoterId = Membership.VoterId,
             Out = _healer.Out,
+            Impaired = Fitness.Impaired,
             HearsNobody = _detector.HearsNobody,
             IsCutOff = _detector.IsCutOff,
             Clock = _clocks.Verdict,

@@ -29,6 +29,7 @@ public sealed partial class DynamoNode
     private Mailbox? _watch;
     private Mailbox? _consensus;
     private ulong _nextWrite;
+    private long _failedWrites;
     private bool _hasChangedStore;
 
     /// <summary>Creates a node on top of its store.</summary>
@@ -54,6 +55,7 @@ public sealed partial class DynamoNode
         _router = new MailboxRouter(this);
         _gate = Add(_fenceGate = _machines.CreateFenceGate());
         _ring = Add(_viewManager = _machines.CreateViewManager(backup));
+        _viewManager.Fitness.Writes = () => new((long)_nextWrite, (long)_nextWrite - _writes.Count, _failedWrites);
         _coordinator = Add(_requestCoordinator = _machines.CreateCoordinator(contexts));
         _sync = Add(_syncWorker = _machines.CreateSyncWorker(backup, () => contexts));
         _rehoming = Add(_machines.CreateHintRehoming());
@@ -251,6 +253,7 @@ public sealed partial class DynamoNode
     public void OnWritten(WriteId id, WriteResult result, Instant now, Effects effects)
     {
         if (!_writes.Remove(id, out var write)) return;
+        if (!result.Ok) _failedWrites++;
         Enqueue(write.Issuer, (machine, at, e) => machine.OnWritten(write.Id, result, at, e));
         Run(now, effects);
     }

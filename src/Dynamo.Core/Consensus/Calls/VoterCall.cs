@@ -114,6 +114,13 @@ internal sealed class VoterCall(
 
         if (!view.Out.IsEmpty) AddFormerOwners(view, reachable);
         if (_passes == 0 && reachable.Remove(Proposer)) reachable.Insert(0, Proposer);
+        if (!view.Impaired.IsEmpty)
+        {
+            // A proposer whose own write fails cannot learn the outcome.
+            reachable = [.. reachable.OrderBy(view.Impaired.Contains)];
+            isOwner &= !view.Impaired.Contains(Node.Self);
+        }
+
         if (isOwner && _passes == 0 && reachable[0] != Node.Self && LocalAttempt() is { } local)
             _candidates.Add((Node.Self, local));
         foreach (var owner in reachable) _candidates.Add((owner, operation));

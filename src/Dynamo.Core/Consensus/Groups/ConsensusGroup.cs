@@ -135,9 +135,9 @@ internal sealed class ConsensusGroup
     /// <summary>The nodes that should vote: the owners in the target ring, or their fallbacks.</summary>
     public ImmutableArray<NodeId> Owners => GroupOwners.Target(_node.View, Type, Id.Partition, Configuration);
 
-    /// <summary>Whether the node is a voter that lacks the rows, or that reaches too few voters.</summary>
+    /// <summary>Whether the node is a voter that lacks the rows, or that has too few fit voters.</summary>
     public bool IsUnderReplicated => Role > GroupRole.Retired && Configuration.Epoch > 0 && (!State.Report.OffersRows
-        || Configuration.Nodes.Count(_node.IsReachable)
+        || Configuration.Nodes.Count(_node.IsFit)
             < Math.Min(Math.Max(Type.NVal, Configuration.Majority + 1), Configuration.Voters.Length));
 
     /// <summary>Whether every node follows redirects, and understands a <see cref="RowCoverage"/>.</summary>
@@ -147,7 +147,10 @@ internal sealed class ConsensusGroup
     public bool IsRetiredSource =>
         Role == GroupRole.Retired && HasResumed && IsOwnSource && !Configuration.IsForced && MovesGradually;
 
-    private bool IsMember => _node.View.Rings?.Settled.Ring.Nodes.Contains(_node.Self) == true
+    private ImmutableArray<NodeId> RingOwners =>
+        GroupOwners.Of(GroupConfiguration.TargetRingOf(_node.View).Ring, Type, Id.Partition, _node.View.FormatLevel);
+
+    public bool IsMember => _node.View.Rings?.Settled.Ring.Nodes.Contains(_node.Self) == true
         || GroupConfiguration.TargetRingOf(_node.View).Ring.Nodes.Contains(_node.Self);
 
     public bool Serves(int epoch) => IsServing && Configuration.Epoch == epoch;
@@ -223,12 +226,11 @@ internal sealed class ConsensusGroup
     }
 
     /// <summary>Returns whether the node is active as the fallback of an owner.</summary>
-    public bool SubstitutesFor(NodeId owner) => IsServing && owner != _node.Self && Owners.ElementAtOrDefault(
-        GroupOwners.Of(GroupConfiguration.TargetRingOf(_node.View).Ring, Type, Id.Partition, _node.View.FormatLevel)
-            .IndexOf(owner)) == _node.Self;
+    public bool SubstitutesFor(NodeId owner) =>
+        IsServing && owner != _node.Self && Owners.ElementAtOrDefault(RingOwners.IndexOf(owner)) == _node.Self;
 
-    /// <summary>Returns whether the node knows that the group has yet to move to an owner.</summary>
-    public bool Awaits(NodeId owner) => Owners.Contains(owner)
+    /// <summary>Returns whether the node knows that the group has yet to move to an owner, now or later.</summary>
+    public bool Awaits(NodeId owner) => (Owners.Contains(owner) || RingOwners.Contains(owner))
         && (owner == _node.Self ? !IsServing : Role > GroupRole.Retired && Configuration.IndexOf(owner) < 0);
 
     /// <inheritdoc cref="GroupSync.Restart"/>

@@ -31,10 +31,10 @@ internal sealed class GroupPeers(ConsensusNode node, ConsensusGroup group) : Con
 
     public bool IsCopying(NodeId voter) => _roles.GetValueOrDefault(voter) is GroupRole.Clearing or GroupRole.Syncing;
 
-    /// <summary>Returns whether a reachable voter is copying, or has yet to report its role.</summary>
+    /// <summary>Returns whether a fit voter is copying, or has yet to report its role.</summary>
     public bool IsAnyVoterCopying() => group.Role is GroupRole.Clearing or GroupRole.Syncing
         || group.Configuration.Nodes.Any(voter =>
-            voter != Node.Self && Node.IsReachable(voter) && (IsCopying(voter) || !_roles.ContainsKey(voter)));
+            voter != Node.Self && Node.IsFit(voter) && (IsCopying(voter) || !_roles.ContainsKey(voter)));
 
     /// <summary>Reports the role to the nodes that know an earlier one, so that they need not wait to poll.</summary>
     public void Announce()
@@ -108,9 +108,13 @@ internal sealed class GroupPeers(ConsensusNode node, ConsensusGroup group) : Con
             if (voter == Node.Self) continue;
             var role = _roles.GetValueOrDefault(voter, GroupRole.Syncing);
             if (role == GroupRole.Active) active++;
-            else if (role is GroupRole.Clearing or GroupRole.Syncing && Node.IsReachable(voter)) return false;
+            else if (role is GroupRole.Clearing or GroupRole.Syncing && IsAwaited(voter)) return false;
         }
 
         return active >= group.Configuration.Majority;
     }
+
+    // A fallback has the third copy until the owner has its own, even if that owner fails again meanwhile.
+    private bool IsAwaited(NodeId voter) => Node.IsReachable(voter) || (group.IsOwnSource && group.IsMember
+        && Node.View.Out.Contains(voter) && Node.View.Out.Obeys(HealingRule.KeepCopyUntilReturned));
 }

@@ -48,8 +48,10 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
         IsNeeded && Node.ReachesMajority(Current) && (group.State.Next.Value is not null || Target() is not null);
 
     // Such a voter lacks rows, and may not be a source for the next epoch, which would leave no margin for a fault.
+    // An unfit one that is about to be replaced would never finish.
     private bool HasCopyingVoter => group.State.Next.Value is null
         && Current.Voters.Any(voter => voters.IdOf(voter.Node) == voter.Id
+            && (Node.IsFit(voter.Node) || group.Owners.Contains(voter.Node))
             && (group.Peers.IsCopying(voter.Node) || (group.MovesGradually && MayDefer && !IsActive(voter.Node))));
 
     // A large copy takes hours, and the next step of a move needs this owner as a source.
@@ -59,7 +61,7 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
     // A returning owner clears its rows, which are the third copy until its fallback is active. It cannot vote
     // meanwhile, so the group needs the voters that stay.
     private bool AwaitsFallback => group.Owners.Any(owner => Node.View.Out.IsReturning(owner) && group.Awaits(owner))
-        && MayDefer && Current.Voters.Any(voter => Node.IsReachable(voter.Node)
+        && MayDefer && Current.Voters.Any(voter => Node.IsFit(voter.Node)
             ? voters.IdOf(voter.Node) == voter.Id && !IsActive(voter.Node) && Obeys(HealingRule.AwaitFallback)
             : group.Owners.Contains(voter.Node) && Obeys(HealingRule.AwaitVoters));
 
@@ -213,7 +215,7 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
     private bool IsActive(NodeId voter) => voter == Node.Self || group.Peers.IsActive(voter);
 
     private bool MayStay(Voter voter) => Current.Epoch > 0 && group.MovesGradually
-        && voters.IdOf(voter.Node) == voter.Id && IsActive(voter.Node)
+        && voters.IdOf(voter.Node) == voter.Id && IsActive(voter.Node) && Node.IsFit(voter.Node)
         && Node.View.Rings?.Gone.Contains(voter.Node) != true && !Node.View.Rejoining.Contains(voter.Node);
 
     private bool IsGone(NodeId voter) => !Node.IsReachable(voter) && !Node.View.Ring.Nodes.Contains(voter);

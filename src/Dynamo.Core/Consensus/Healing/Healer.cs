@@ -4,17 +4,14 @@ namespace Dynamo.Core;
 
 /// <summary>The state machine that gossips the <see cref="OutSet"/>, and on one node maintains it.</summary>
 /// <remarks>
-/// The reachable member with the lowest name surveys the others while a member is down or returning. Two such nodes
+/// The fit member with the lowest name surveys the others while a member is unfit or listed. Two such nodes
 /// only repeat each other's work. It runs on the failure detector's timer, and is silent until it is first needed.
 /// </remarks>
 internal sealed class Healer(NodeId self, INodeStore store, NodeSettings settings, bool hasVoterId)
 {
     public const string Component = "healing";
 
-    private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(5);
-
     private readonly HealingRegisters _registers = new(store, settings, hasVoterId);
-    private readonly PeerContacts _contacts = new(settings);
     private readonly List<PendingPause> _pauses = [];
     private (RequestId Id, SortedDictionary<NodeId, HealingReport> Reports)? _survey;
     private ImmutableArray<HealthFinding> _findings = [];
@@ -25,10 +22,11 @@ internal sealed class Healer(NodeId self, INodeStore store, NodeSettings setting
 
     public OutSet Out => _registers.Out;
 
+    public FitnessMonitor Fitness { get; } = new(self, store, settings);
+
     private bool IsEnabled => _view is { FormatLevel: >= OutSet.Level, Rings.TakesPart: true };
 
-    private TimeSpan Interval =>
-        TimeSpan.FromTicks(Math.Min(HealingSurvey.ReturnTime(settings).Ticks / 2, MaxInterval.Ticks));
+    private TimeSpan Interval => HealingTimes.Interval(settings);
 
     private IEnumerable<NodeId> ReachablePeers => _view.Peers.Where(_view.IsReachable);
 
@@ -36,7 +34,7 @@ internal sealed class Healer(NodeId self, INodeStore store, NodeSettings setting
     {
         var before = _view;
         _view = view;
-        _contacts.OnView(view);
+        Fitness.OnView(view, effects);
         if (!IsEnabled || !_registers.WereEverSet) return;
         foreach (var peer in ReachablePeers.Where(peer => before?.IsReachable(peer) != true))
             effects.Send(peer, _registers.ToMessage());
@@ -44,12 +42,13 @@ internal sealed class Healer(NodeId self, INodeStore store, NodeSettings setting
 
     public void OnTime(Instant now, Effects effects)
     {
-        _contacts.OnTime(now);
+        Fitness.OnTime(now, effects);
         if (_pauses.Count > 0) AdvancePauses(now, effects);
         if (_pauses.Count > 0) Broadcast(_pauses[0].Id, effects);
         if (now < _nextRoundAt || !IsEnabled) return;
         _nextRoundAt = now + Interval;
-        _registers.Rewrite(testsStore: Out.Contains(self), effects);
+        _registers.Rewrite(testsStore: Out.Contains(self) || Fitness.TestsStore, effects);
+        Fitness.Repeat(effects);
         EndSurvey(now, effects);
         StartRound(now, effects);
     }
@@ -60,6 +59,9 @@ internal sealed class Healer(NodeId self, INodeStore store, NodeSettings setting
         {
             case VotesTallied tallied:
                 _tallied = tallied;
+                break;
+            case FitnessNotice notice:
+                Fitness.OnNotice(from, notice, effects);
                 break;
             case HealingGossip gossip when IsEnabled && _view.Peers.Contains(from):
                 _registers.Merge(gossip.Out, gossip.Pause, now, effects);
@@ -103,9 +105,9 @@ internal sealed class Healer(NodeId self, INodeStore store, NodeSettings setting
 
     private void StartRound(Instant now, Effects effects)
     {
-        var leader = _view.Ring.Members.FirstOrDefault(member => _view.IsReachable(member.Node))?.Node;
+        var leader = _view.Ring.Members.FirstOrDefault(member => _view.IsFit(member.Node))?.Node;
         var missesMember = !_view.ConsistentTypes.IsEmpty && _view.Ring.Members.Any(member =>
-            !_view.IsReachable(member.Node) && _contacts.DurationOf(member.Node) >= HealingSurvey.ReturnTime(settings));
+            !_view.IsFit(member.Node) && Fitness.DurationOf(member.Node) >= HealingTimes.ReturnTime(settings));
         if (leader == self && (missesMember || !Out.IsEmpty || now < _promptedUntil))
         {
             _survey = (new RequestId((ulong)now.Microseconds), []);
@@ -115,7 +117,7 @@ internal sealed class Healer(NodeId self, INodeStore store, NodeSettings setting
 
         Report(leader == self ? [.. HealingFindings.OfPause(_registers.Pause, now)] : [], effects);
 
-        // A leader that has just restarted does not know how long the member has been silent.
+        // A leader that has just restarted does not know how long the member has been unfit.
         if (missesMember && Out.IsEmpty && leader is { } other) effects.Send(other, CreateReport(RequestId.None));
         if (_registers.WereEverSet && ReachablePeers.ToList() is [_, ..] peers)
             effects.Send(peers[(int)((++_rounds + _view.SelfIndex + 1) % peers.Count)], _registers.ToMessage());
@@ -126,7 +128,8 @@ internal sealed class Healer(NodeId self, INodeStore store, NodeSettings setting
         if (_survey is not var (id, reports)) return;
         _survey = null;
         reports[self] = CreateReport(id);
-        var survey = new HealingSurvey(_view, settings, Out, reports) { IsPaused = now < _registers.Pause.Until };
+        var isPaused = now < _registers.Pause.Until;
+        var survey = new HealingSurvey(_view, settings, Out, new SurveyEvidence(reports)) { IsPaused = isPaused };
         var next = survey.Decide();
         Report([.. HealingFindings.OfPause(_registers.Pause, now), .. HealingFindings.Of(survey, next)], effects);
         if (next.Members.SequenceEqual(Out.Members) && next.FullDisks.SequenceEqual(Out.FullDisks)) return;
@@ -137,13 +140,14 @@ internal sealed class Healer(NodeId self, INodeStore store, NodeSettings setting
     private HealingReport CreateReport(RequestId id)
     {
         List<NodeId> listed = [.. Out.Members.Select(static member => member.Node)];
-        var members = listed.Union(_view.Everybody.Where(node => !_view.IsReachable(node))).Select(node =>
-            new MemberEvidence(node, _view.IsReachable(node), _contacts.DurationOf(node), TallyOf(node)));
-        var room = _view.VoterId == 0 || _registers.HasWriteFailed
+        var members = listed.Union(_view.Everybody.Where(node => !_view.IsFit(node))).Select(node =>
+            new MemberEvidence(node, _view.IsFit(node), Fitness.DurationOf(node), TallyOf(node)));
+        var isSick = _registers.HasWriteFailed || _view.Impaired.Contains(self);
+        var room = _view.VoterId == 0 || (isSick && Out.Obeys(HealingRule.NeedStore))
             ? HealingReport.CannotWrite
-            : (store as IDiskUsage)?.MeasureRoom(HealingSurvey.MaxDiskPercent);
+            : (store as IDiskUsage)?.MeasureRoom(DiskProjection.MaxDiskPercent);
         var sizes = (store.Sizes()?.Values ?? []).Select(static size => size.Bytes).DefaultIfEmpty().ToList();
-        var mean = sizes.Sum() / sizes.Count;
+        var mean = sizes.Sum() / Math.Max(sizes.Count, Out.Contains(self) ? DiskProjection.CountOwned(_view, self) : 0);
         return new(_registers.ToMessage(id), _registers.IsStored, room ?? long.MaxValue, mean, [.. members])
         {
             LargestBytes = sizes.Max(),

@@ -11,42 +11,46 @@ internal static class HealingFindings
 
     public static IEnumerable<HealthFinding> Of(HealingSurvey survey, OutSet set)
     {
-        var returnTime = HealingSurvey.ReturnTime(survey.Settings);
-        foreach (var node in survey.Silent.Where(node => !set.IsOut(node) && survey.SilenceOf(node) >= returnTime))
+        var returnTime = HealingTimes.ReturnTime(survey.Settings);
+        foreach (var node in survey.Unfit.Where(n => !set.IsOut(n) && survey.Evidence.UnfitTimeOf(n) >= returnTime))
         {
-            yield return survey.ObstacleTo(node) is { } obstacle
+            yield return survey.ObstacleToGoingOut(node) is { } obstacle
                 ? Down(survey, node, "healing_blocked", $"its votes cannot move to other nodes, because {obstacle}")
                 : Down(survey, node, "healing", $"its votes will move after {Format(survey.Settings.HealAfter)}");
         }
 
-        foreach (var (node, isReturning) in set.Members)
+        foreach (var member in set.Members)
         {
-            if (survey.CannotWrite(node))
-            {
-                yield return new(
-                    HealthSeverity.Warning, "healing_blocked", node.Name,
-                    $"The votes of {node} cannot move back, because it cannot store them.",
-                    "Resolve the cause that the node reports, such as a full or failed disk.");
-            }
-            else if (survey.IsReachable(node))
-            {
-                var state = isReturning ? "are moving back" : $"move back once it has been up for {Format(returnTime)}";
-                yield return new(HealthSeverity.Note, "returning", node.Name, $"The votes of {node} {state}.", "");
-            }
-            else if (!isReturning && survey.FallbacksOf(node, set).ToList() is [_, ..] fallbacks)
-            {
-                yield return Progress(survey, node, fallbacks, set);
-            }
+            if (survey.View.IsFit(member.Node)) yield return Return(survey, member);
+            else if (!member.IsReturning && survey.Disks.FallbacksOf(member.Node, set).ToList() is [_, ..] fallbacks)
+                yield return Progress(survey, member.Node, fallbacks, set);
         }
+    }
+
+    private static HealthFinding Return(HealingSurvey survey, OutMember member)
+    {
+        var node = member.Node;
+        if (survey.ObstacleToReturn(member) is { } obstacle)
+        {
+            return new(
+                HealthSeverity.Warning, "healing_blocked", node.Name,
+                $"The votes of {node} cannot move back, because {obstacle}.",
+                "Free space on its disk, or resolve the storage error that it reports.");
+        }
+
+        var state = member.IsReturning
+            ? "are moving back"
+            : $"move back once it has worked for {Format(HealingTimes.ReturnTime(survey.Settings))}";
+        return new(HealthSeverity.Note, "returning", node.Name, $"The votes of {node} {state}.", "");
     }
 
     private static HealthFinding Progress(HealingSurvey survey, NodeId node, List<NodeId> fallbacks, OutSet set)
     {
-        var healed = Math.Min(survey.CountSubstituted(node), fallbacks.Count);
+        var healed = Math.Min(survey.Evidence.CountSubstituted(node), fallbacks.Count);
         var progress = $"{healed} of its {fallbacks.Count} consistent partitions have a new replica";
         var risk = survey.IsCatalogAtRisk ? ", but the table catalog needs all of its remaining voters" : "";
         if (healed == fallbacks.Count) return Down(survey, node, "healed", progress + risk);
-        var obstacle = set.FullDisks.Intersect(fallbacks).ToList() is [_, ..] full ? HealingSurvey.NoRoomOn(full)
+        var obstacle = set.FullDisks.Intersect(fallbacks).ToList() is [_, ..] full ? DiskProjection.NoRoomOn(full)
             : fallbacks.Contains(default) ? $"{fallbacks.Count(static f => f.IsNone)} have no eligible fallback node"
             : null;
         return obstacle is null
@@ -54,10 +58,16 @@ internal static class HealingFindings
             : Down(survey, node, "healing_blocked", $"{progress}, but {obstacle}");
     }
 
-    private static HealthFinding Down(HealingSurvey survey, NodeId node, string check, string state) => new(
-        HealthSeverity.Warning, check, node.Name,
-        $"{node} has been down for {Format(survey.SilenceOf(node))}; {state}.",
-        "Start it, or replace it if it is lost for good. See docs/operations/healing.md.");
+    private static HealthFinding Down(HealingSurvey survey, NodeId node, string check, string state)
+    {
+        var (condition, action) = survey.View.Impaired.Contains(node)
+            ? ("unable to vote", "Repair its disk or stop its crashes; its log has the cause.")
+            : ("down", "Start it, or replace it if it is lost for good.");
+        return new(
+            HealthSeverity.Warning, check, node.Name,
+            $"{node} has been {condition} for {Format(survey.Evidence.UnfitTimeOf(node))}; {state}.",
+            $"{action} See docs/operations/healing.md.");
+    }
 
     private static string Format(TimeSpan time) => time switch
     {

@@ -1,104 +1,111 @@
-using System.Collections.Immutable;
-
 namespace Dynamo.Core;
 
 /// <summary>The rules by which members go out and come back in, applied to the reports of one survey.</summary>
 /// <remarks>
 /// <code>
-///   in --silent--> out --reachable and writing--> returning --its votes are back--> in
-///                   ^---silent, or a write fails------+
+///   in --unfit for the delay--> out --fit for a sixth of it, and has room--> returning --has its votes--> in
+///                                ^------ cannot write, has no room, or is unfit for the delay ------+
 /// </code>
+/// tests/models/healing.pml is a model of these rules, and of those for moves in <see cref="GroupOwners"/>.
 /// </remarks>
-internal sealed class HealingSurvey(
-    ClusterView view, NodeSettings settings, OutSet current, SortedDictionary<NodeId, HealingReport> reports)
+internal sealed class HealingSurvey(ClusterView view, NodeSettings settings, OutSet current, SurveyEvidence evidence)
 {
-    public const int MaxDiskPercent = 80;
-
     private readonly Ring _ring = GroupConfiguration.TargetRingOf(view).Ring;
 
     public required bool IsPaused { get; init; }
 
+    public ClusterView View => view;
+
     public NodeSettings Settings => settings;
 
-    /// <summary>The members that are not out, and that the surveying node cannot reach.</summary>
-    public List<NodeId> Silent => field ??= [.. _ring.Members.Select(static member => member.Node)
-        .Where(node => !current.IsOut(node) && !view.IsReachable(node))];
+    public SurveyEvidence Evidence => evidence;
 
-    /// <summary>Whether the catalog's group has extra voters, but reaches no more than a majority.</summary>
+    public DiskProjection Disks { get; } = new(view, evidence);
+
+    /// <summary>The members that are not out, and that the surveying node finds unfit.</summary>
+    public List<NodeId> Unfit => field ??= [.. _ring.Members.Select(static member => member.Node)
+        .Where(node => !current.IsOut(node) && !view.IsFit(node))];
+
+    /// <summary>Whether the catalog's group has extra voters, but no more than a majority of them are fit.</summary>
     public bool IsCatalogAtRisk => view.ConsistentTypes.TryGetValue(TableType.Name, out var type)
         && GroupOwners.Of(view, type.Name, type.NVal, GroupOwners.CatalogPartition(_ring)) is var voters
-        && voters.Length > type.NVal && voters.Count(view.IsReachable) <= (voters.Length / 2) + 1;
+        && voters.Length > type.NVal && voters.Count(view.IsFit) <= (voters.Length / 2) + 1;
 
-    /// <summary>Returns the time for which a member must be reachable to come back in.</summary>
-    public static TimeSpan ReturnTime(NodeSettings settings) =>
-        (settings.HealAfter > TimeSpan.Zero ? settings : NodeSettings.Standard).HealAfter / 6;
+    private List<NodeId> MembersIn => field ??= [.. MembersInOf(view, current)];
+
+    // The set of an isolated node may be outdated, and any change would give it the latest stamp.
+    private bool HasQuorum => IsMajority(view, current, evidence.Respondents)
+        || !MembersIn.Except(evidence.Respondents).Any() || !current.Obeys(HealingRule.NeedQuorum);
 
     /// <summary>Returns whether some nodes include a majority of the members that are not out.</summary>
     public static bool IsMajority(ClusterView view, OutSet set, IEnumerable<NodeId> nodes) =>
-        2 * MembersIn(view, set).Intersect(nodes).Count() > MembersIn(view, set).Count();
-
-    public static string NoRoomOn(List<NodeId> nodes) =>
-        $"{string.Join(", ", nodes)} would use more than {MaxDiskPercent}% of the disk, or cannot store votes";
+        2 * MembersInOf(view, set).Intersect(nodes).Count() > MembersInOf(view, set).Count();
 
     /// <summary>Returns the next out set, still with the stamp of the current one.</summary>
     public OutSet Decide()
     {
-        // The set of an isolated node may be outdated, and any change would give it the latest stamp.
-        var hasQuorum = IsMajority(view, current, reports.Keys) || MembersIn(view, current).All(reports.ContainsKey);
-        if (!hasQuorum && current.Obeys(HealingRule.NeedQuorum)) return current;
-        var next = current with { Members = [.. current.Members.Where(Stays).Select(Readmit)] };
-
-        // One member at a time, so that the projection of the disks includes the moves for the previous one.
-        if (Silent.Find(node => IsDue(node) && ObstacleTo(node) is null) is { IsNone: false } due)
-            next = WithOut(next, due);
-        var largest = reports.Values.Max(static report => report.LargestBytes);
-        var full = view.Everybody.Where(node => reports.TryGetValue(node, out var report)
-            ? report.Room < largest
-            : current.FullDisks.Contains(node));
-        return next with { FullDisks = next.IsEmpty ? [] : [.. full] };
+        if (!HasQuorum) return current;
+        var next = DropFinished(current);
+        next = StartAndUndoReturns(next);
+        next = MarkOneOut(next);
+        next = ListFullDisks(next);
+        CheckInvariants(next);
+        return next;
     }
 
-    /// <summary>Returns the reason why a silent member cannot go out once its time has come, or null.</summary>
-    public string? ObstacleTo(NodeId node)
+    /// <summary>Returns the reason why an unfit member cannot go out once its time has come, or null.</summary>
+    public string? ObstacleToGoingOut(NodeId node)
     {
         var next = WithOut(current, node);
         if (settings.HealAfter == TimeSpan.Zero) return "dynamo.healing.after is off";
-        if (FallbacksOf(node, next).All(static fallback => fallback.IsNone))
+        if (Disks.FallbacksOf(node, next).All(static fallback => fallback.IsNone))
             return "its partitions have no eligible fallback node";
         if (IsPaused) return "healing is paused";
-        if (current.Obeys(HealingRule.NoMassFailure)
-            && 3 * MembersIn(view, current).Count(Silent.Contains) > MembersIn(view, current).Count())
-            return "more than a third of the members are down, which suggests a network failure";
+
+        // Sick members count too. Many at once suggest a common cause, such as overload, which moves would worsen.
+        if (current.Obeys(HealingRule.NoMassFailure) && 3 * MembersIn.Count(Unfit.Contains) > MembersIn.Count)
+            return "more than a third of the members are down or cannot store votes, which suggests a common cause";
         if (current.Obeys(HealingRule.NoZoneFailure) && FailedZone() is { } zone)
             return $"all of zone {zone} is down, which suggests a network failure";
-        if (MembersIn(view, current).Except(Silent).Except(reports.Keys).ToList() is [var missing, ..])
+
+        // The fault may be the observer's, so every member with a veto must agree.
+        if (MembersIn.Where(HasVeto).Except(evidence.Respondents).ToList() is [var missing, ..])
             return $"{missing} has not responded to the survey";
-        if (current.Obeys(HealingRule.HeardByNone)
-            && reports.Keys.Except(Witnesses(node, isReachable: false, TimeSpan.Zero)).ToList() is [var hearer, ..])
-            return $"{hearer} can still reach it";
-        return current.Obeys(HealingRule.ProjectDisks) && Overfilled(next) is [_, ..] full ? NoRoomOn(full) : null;
+        var dissenters = evidence.Respondents.Where(HasVeto)
+            .Except(evidence.Witnesses(node, isFit: false, TimeSpan.Zero));
+        if (current.Obeys(HealingRule.HeardByNone) && dissenters.ToList() is [var dissenter, ..])
+            return $"{dissenter} can still reach it";
+
+        // Replicas accept every write, so nothing later would keep a fallback from filling its disk.
+        return current.Obeys(HealingRule.ProjectDisks) && Disks.Overfilled(next).FindAll(HasVeto) is [_, ..] full
+            ? DiskProjection.NoRoomOn(full)
+            : null;
     }
 
-    /// <summary>Returns a member's fallback in each group that needs one, or none where no node is eligible.</summary>
-    public IEnumerable<NodeId> FallbacksOf(NodeId node, OutSet set) =>
-        Moves(node, set).Select(static move => move.Fallback);
+    /// <summary>Returns the reason why a reachable member must not take its votes back, or null.</summary>
+    public string? ObstacleToReturn(OutMember member)
+    {
+        var node = member.Node;
 
-    /// <summary>Returns the longest silence of a member that any node reports, or zero if it is reachable.</summary>
-    public TimeSpan SilenceOf(NodeId node) => IsReachable(node) ? TimeSpan.Zero
-        : EvidenceOn(node).Where(static e => !e.IsReachable).Select(static e => e.Duration).DefaultIfEmpty().Max();
+        // It would take votes from working fallbacks.
+        if (evidence.ReportOf(node)?.Room == HealingReport.CannotWrite || view.Impaired.Contains(node))
+            return "it cannot store them";
 
-    public bool IsReachable(NodeId node) => view.IsReachable(node);
-
-    public bool CannotWrite(NodeId node) =>
-        reports.GetValueOrDefault(node)?.Room == HealingReport.CannotWrite && current.Obeys(HealingRule.NeedStore);
-
-    public int CountSubstituted(NodeId node) => EvidenceOn(node).Sum(static evidence => evidence.Votes.Substituted);
+        // A member that has lost no vote gains no rows. Once a return has begun, only a full disk ends it, so that
+        // a close projection does not start and end it in turns.
+        if (evidence.ReportOf(node) is null || evidence.CountSubstituted(node) == 0) return null;
+        var hasRoom = member.IsReturning ? !Disks.IsFull(node) : Disks.HasRoomToReturn(node);
+        return hasRoom || !current.Obeys(HealingRule.ReturnNeedsRoom)
+            ? null
+            : $"it would use more than {DiskProjection.MaxDiskPercent}% of its disk";
+    }
 
     // A member that fails again while it is returning counts as out, because fallbacks may still have its votes.
-    private static IEnumerable<NodeId> MembersIn(ClusterView view, OutSet set) =>
+    private static IEnumerable<NodeId> MembersInOf(ClusterView view, OutSet set) =>
         GroupConfiguration.TargetRingOf(view).Ring.Members.Select(static m => m.Node)
-            .Where(node => !set.Contains(node) || (set.IsReturning(node) && view.IsReachable(node)));
+            .Where(node => !set.Contains(node) || (set.IsReturning(node) && view.IsFit(node)));
 
+    // A listed member keeps its position, on which the choice of its fallbacks depends.
     private static OutSet WithOut(OutSet set, NodeId node) => set with
     {
         Members = set.IsReturning(node)
@@ -106,76 +113,68 @@ internal sealed class HealingSurvey(
             : set.Members.Add(new OutMember(node, IsReturning: false)),
     };
 
-    private static MemberEvidence? EvidenceOn(NodeId node, HealingReport report) =>
-        report.Members.FirstOrDefault(evidence => evidence.Node == node);
+    // A node with a wiped store knows only the initial members at first, and must not drop the others.
+    private OutSet DropFinished(OutSet set) => set with
+    {
+        Members = set.Members.RemoveAll(member =>
+            view.Everybody.Contains(member.Node) ? HasAllVotes(member) : view.Departed.Contains(member.Node)),
+    };
 
-    private IEnumerable<MemberEvidence> EvidenceOn(NodeId node) =>
-        reports.Values.Select(report => EvidenceOn(node, report)).OfType<MemberEvidence>();
+    // Groups follow the ring unconditionally once a member has left the set, so none may still have to move. The
+    // member itself confirms that it has copied them.
+    private bool HasAllVotes(OutMember member) => member.IsReturning && view.IsFit(member.Node)
+        && MembersIn.TrueForAll(witness => evidence.ConfirmsReturn(witness, member.Node, current));
 
-    private List<NodeId> Witnesses(NodeId node, bool isReachable, TimeSpan duration) =>
-    [
-        .. reports.Keys.Where(witness => EvidenceOn(node, reports[witness]) is { } evidence
-            && evidence.IsReachable == isReachable && evidence.Duration >= duration),
-    ];
-
-    private bool IsDue(NodeId node) => Witnesses(node, isReachable: false, settings.HealAfter) is [_, ..] witnesses
-        && (IsMajority(view, current, witnesses) || !current.Obeys(HealingRule.NeedMajority));
+    // A return is undone at once, because the groups that the member is copying have only their other voters.
+    private OutSet StartAndUndoReturns(OutSet set) => set with
+    {
+        Members = [.. set.Members.Select(member => member with
+        {
+            IsReturning = ObstacleToReturn(member) is null && (member.IsReturning || HasRecovered(member.Node)),
+        })],
+    };
 
     // A surveying node that is alone proves nothing. Other members that are out count, because all may be.
-    private OutMember Readmit(OutMember member) => CannotWrite(member.Node) ? member with { IsReturning = false }
-        : reports.ContainsKey(member.Node)
-            && 2 * Witnesses(member.Node, isReachable: true, ReturnTime(settings)).Count >= reports.Count
-            ? member with { IsReturning = true }
-            : member;
+    private bool HasRecovered(NodeId node) => evidence.ReportOf(node) is not null
+        && 2 * evidence.Witnesses(node, isFit: true, HealingTimes.ReturnTime(settings)).Count
+            >= evidence.Respondents.Count();
 
-    // A node with a wiped store knows only the initial members at first, and must not drop the others.
-    private bool Stays(OutMember member) => !view.Everybody.Contains(member.Node)
-        ? !view.Departed.Contains(member.Node)
-        : !member.IsReturning || !view.IsReachable(member.Node) || !MembersIn(view, current).All(node =>
-            reports.TryGetValue(node, out var report)
-            && report.Registers.Out.Stamp == current.Stamp && EvidenceOn(member.Node, report)?.Votes.AreBack == true);
+    // One member at a time, so that the projection of the disks includes the moves for the previous one.
+    private OutSet MarkOneOut(OutSet set) =>
+        Unfit.Find(node => !set.IsOut(node) && IsDue(node) && ObstacleToGoingOut(node) is null) is { IsNone: false } due
+            ? WithOut(set, due)
+            : set;
+
+    // A single witness may have a bad connection of its own.
+    private bool IsDue(NodeId node) => evidence.Witnesses(node, isFit: false, settings.HealAfter) is [_, ..] witnesses
+        && (IsMajority(view, current, witnesses) || !current.Obeys(HealingRule.NeedMajority));
+
+    // An unfit member may never respond, and no group moves to it anyway.
+    private bool HasVeto(NodeId node) =>
+        view.IsFit(node) || (view.IsReachable(node) && !current.Obeys(HealingRule.NoUnfitVeto));
 
     private string? FailedZone() => _ring.Members.Where(member => member.Zone.Length > 0 && !current.IsOut(member.Node))
         .GroupBy(static member => member.Zone, static member => member.Node)
-        .FirstOrDefault(zone => zone.Count() > 1 && zone.All(Silent.Contains))?.Key;
+        .FirstOrDefault(zone => zone.Count() > 1 && zone.All(Unfit.Contains))?.Key;
 
-    // The sizes include every type, so a partition counts once. Moves that are complete are part of the usage.
-    private List<NodeId> Overfilled(OutSet next)
+    // The projection can be too low, so each survey stops further moves to the disks that have filled since.
+    private OutSet ListFullDisks(OutSet set)
     {
-        var bytes = reports.Values.Max(static report => report.PartitionBytes);
-        return
-        [
-            .. from member in next.Members
-               where !member.IsReturning
-               from move in Moves(member.Node, next)
-               where reports.ContainsKey(move.Fallback)
-               group move by move.Fallback into moves
-               let report = reports[moves.Key]
-               let left = moves.Count() - report.Members.Sum(static evidence => evidence.Votes.Substituted)
-               where left > 0 && report.Room < bytes * Math.Min(left, moves.Distinct().Count())
-               orderby moves.Key
-               select moves.Key,
-        ];
+        var full = view.Everybody.Where(node =>
+            evidence.ReportOf(node) is null ? current.FullDisks.Contains(node) : Disks.IsFull(node));
+        return set with { FullDisks = set.IsEmpty ? [] : [.. full] };
     }
 
-    // The catalog's group does not need a fallback while it has n_val other voters.
-    private IEnumerable<(PartitionId Partition, NodeId Fallback)> Moves(NodeId node, OutSet set)
+    private void CheckInvariants(OutSet next)
     {
-        foreach (var type in view.ConsistentTypes.Values)
-        {
-            for (var index = 0; index < _ring.PartitionCount; index++)
-            {
-                var partition = new PartitionId(index);
-                var owners = GroupOwners.Of(_ring, type, partition, view.FormatLevel);
-                if (!owners.Contains(node)) continue;
-                var voters = Substitute(set, partition, owners);
-                var fallback = voters[owners.IndexOf(node)];
-                if (!set.IsOut(fallback)) yield return (partition, fallback);
-                else if (voters.Count(voter => !set.IsOut(voter)) < type.NVal) yield return (partition, default);
-            }
-        }
+        List<NodeId> before = [.. current.Members.Select(static member => member.Node)];
+        List<NodeId> after = [.. next.Members.Select(static member => member.Node)];
+        List<NodeId> added = [.. after.Except(before)];
+        Invariant.Holds(added.Count <= 1, "Members go out one at a time.");
+        Invariant.Holds(added.TrueForAll(node => !view.IsFit(node) && next.IsOut(node)), "A fit member stays in.");
+        Invariant.Holds(after.SequenceEqual([.. before.Intersect(after), .. added]), "Members keep their order.");
+        Invariant.Holds(
+            before.Except(after).All(node => current.IsReturning(node) || view.Departed.Contains(node)),
+            "A member leaves the set only by a return or a removal.");
     }
-
-    private ImmutableArray<NodeId> Substitute(OutSet set, PartitionId partition, ImmutableArray<NodeId> owners) =>
-        set.Substitute(_ring, partition, owners, static member => !member.IsReturning);
 }

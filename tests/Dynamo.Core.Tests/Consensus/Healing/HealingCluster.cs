@@ -54,6 +54,31 @@ internal sealed class HealingCluster
         Run();
     }
 
+    /// <summary>Makes the writes of some nodes fail, and writes every key so that they notice.</summary>
+    public void FailDisks(params NodeId[] nodes)
+    {
+        Cluster.InterceptWrite = (node, _) => nodes.Contains(node) ? new WriteResult("The disk is full.") : null;
+        WriteEveryKey();
+    }
+
+    /// <summary>Writes every key with the value that it has, whether or not that succeeds.</summary>
+    public void WriteEveryKey() =>
+        Keys.ForEach(key => Cluster.Begin(Up[0], ConsistentCluster.Write("first", key: key)));
+
+    /// <summary>Crashes a node repeatedly, and leaves it running.</summary>
+    public void Flap(NodeId node, double down, double up, int times)
+    {
+        for (var i = 0; i < times; i++)
+        {
+            Cluster.Kill(node);
+            Run(down);
+            Cluster.Start(node);
+            Run(up);
+        }
+    }
+
+    public bool HasVote(NodeId node) => Groups.Exists(group => group.Nodes.Contains(node));
+
     public Outcome Pause(int seconds) =>
         Cluster.Execute(Up[^1], new PauseHealingRequest(TimeSpan.FromSeconds(seconds)));
 

@@ -18,6 +18,11 @@ public sealed class HealingRuleTests
         [HealingRule.AwaitFallback] = ClearsThirdCopy,
         [HealingRule.AwaitVoters] = ReturnsBesideDeadVoter,
         [HealingRule.NeedStore] = ReturnsToFailedDisk,
+        [HealingRule.AddUpUnfitTime] = KeepsFlappingVoter,
+        [HealingRule.NoUnfitVeto] = LetsSickMemberVeto,
+        [HealingRule.NeedFitGainer] = MovesToSickFallback,
+        [HealingRule.ReturnNeedsRoom] = ReturnsWithoutRoom,
+        [HealingRule.KeepCopyUntilReturned] = DiscardsThirdCopy,
     };
 
     public static TheoryData<string> Rules => [.. Enum.GetNames<HealingRule>().Skip(1)];
@@ -177,9 +182,10 @@ public sealed class HealingRuleTests
         return hasReturned;
     }
 
+    // Without notices, the member's own report is the only evidence.
     private static bool ReturnsToFailedDisk(HealingRule bug)
     {
-        var c = new HealingCluster(bug: bug);
+        var c = new HealingCluster(bug: bug, level: FitnessNotice.Level - 1);
         var owner = c.Store.Owners[2];
         c.KillAndWait(owner);
         c.Cluster.Start(owner);
@@ -187,6 +193,69 @@ public sealed class HealingRuleTests
         c.Cluster.InterceptWrite = (node, _) => node == owner ? new WriteResult("The disk is full.") : null;
         c.Run(90);
         return c.Groups[0].Nodes.Contains(owner);
+    }
+
+    private static bool KeepsFlappingVoter(HealingRule bug)
+    {
+        var c = new HealingCluster(bug: bug);
+        c.Flap(c.Nodes[4], down: 7, up: 1, times: 6);
+        return c.HasVote(c.Nodes[4]);
+    }
+
+    // The sick member has no room, and does not respond. It stays in, because the dead one goes out first.
+    private static bool LetsSickMemberVeto(HealingRule bug)
+    {
+        var c = new HealingCluster(nodes: 6, bug: bug);
+        var (sick, dead) = (c.Nodes[2], c.Nodes[5]);
+        c.Cluster.Wire = (from, _, message) => from != sick || message is not HealingReport;
+        c.Cluster.Kill(dead);
+        c.Run(HealingCluster.After - 2);
+        c.FailDisks(sick);
+        c.Run(9);
+        return !c.Cluster.Machine(c.Nodes[0]).View!.Out.IsOut(dead);
+    }
+
+    // The fallback is on no list of full disks, because it does not respond.
+    private static bool MovesToSickFallback(HealingRule bug)
+    {
+        var c = new HealingCluster(nodes: 6, bug: bug);
+        var dead = c.Store.Owners[2];
+        var fallback = c.Cluster.Ring.PreferenceList(c.Cluster.Ring.PartitionOf(c.Keys[0]), 4)[3];
+        c.Cluster.Wire = (from, _, message) => from != fallback || message is not HealingReport;
+        c.Cluster.Kill(dead);
+        c.Run(HealingCluster.After - 2);
+        c.Flap(fallback, down: 0.5, up: 1.5, times: 5);
+        return c.Groups[0].Nodes.Contains(fallback);
+    }
+
+    // There is room for one partition, but not for the member's share.
+    private static bool ReturnsWithoutRoom(HealingRule bug)
+    {
+        var c = new HealingCluster(bug: bug);
+        var owner = c.Nodes[4];
+        c.Keys.ForEach(key => c.Store.Put(c.Nodes[0], new string('x', 10_000), key));
+        c.KillAndWait(owner);
+        c.ReportRoom(static report => report.PartitionBytes < 5_000 ? 15_000 : long.MaxValue);
+        c.Cluster.Kill(owner, wipe: true);
+        c.Cluster.Start(owner);
+        c.Run(30);
+        if (!c.HasVote(owner)) Assert.Matches($"healing_blocked: The votes of {owner} .* 80% of its disk", c.Status);
+        return c.HasVote(owner);
+    }
+
+    private static bool DiscardsThirdCopy(HealingRule bug)
+    {
+        var c = new HealingCluster(bug: bug);
+        var owner = c.Store.Owners[2];
+        c.KillAndWait(owner);
+        var fallback = c.Groups[0].Nodes.Except(c.Store.Owners).Single();
+        c.Cluster.Wire = (from, _, message) =>
+            from != owner || message is not PageGet get || get.Group.Partition != c.Cluster.Ring.PartitionOf(c.Keys[0]);
+        c.Cluster.Start(owner);
+        c.Store.RunUntil(() => c.Groups[0].Nodes.Contains(owner));
+        c.Cluster.Kill(owner);
+        c.Run(HealingCluster.After - 2);
+        return !c.Store.RowAt(fallback).HasContent;
     }
 
     private static bool IsUnblocked(HealingCluster c, string reason)

@@ -92,8 +92,8 @@ public sealed class HealingTests
         c.KillAndWait(dead);
 
         Assert.All(c.Keys, key => Assert.Equal("first", c.Store.Read(c.Nodes[0], key)));
-        Assert.Contains($"healed: {dead}", c.Status);
-        Assert.Contains($"healing_blocked: The votes of {broken} cannot move back", c.Status);
+        Assert.Contains($"healed: {dead} has been down", c.Status);
+        Assert.Contains($"healed: {broken} has been unable to vote", c.Status);
 
         c.Cluster.InterceptWrite = static (_, _) => null;
         c.Cluster.Start(dead);
@@ -114,16 +114,11 @@ public sealed class HealingTests
     }
 
     [Fact]
-    public void Short_outages_do_not_add_up()
+    public void Outages_do_not_add_up_across_a_sustained_spell_of_fitness()
     {
         var c = new HealingCluster();
-        for (var i = 0; i < 3; i++)
-        {
-            c.Cluster.Kill(c.Nodes[4]);
-            c.Run(After - 2);
-            c.Cluster.Start(c.Nodes[4]);
-            c.Run(2);
-        }
+
+        c.Flap(c.Nodes[4], down: After - 2, up: 4, times: 3);
 
         Assert.False(c.HasMarkedOut);
     }
