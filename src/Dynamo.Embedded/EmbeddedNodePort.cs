@@ -102,7 +102,7 @@ internal sealed class EmbeddedNodePort(
             "embedded",
             Environment.ProcessId,
             node.Store.Name,
-            node.Store.Error,
+            node.Telemetry.StorageError,
             counts.Records,
             counts.Tombstones,
             counts.Partitions,

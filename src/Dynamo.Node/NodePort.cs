@@ -93,7 +93,8 @@ internal class NodePort(DynamoSystem initial, BackupJob backups) : IInternalNode
     {
         var (node, store, view, counts) = (_node, _node.Store, _node.View, _node.Store.Counts());
         return Task.FromResult(new NodeStatus(
-            "akka", Environment.ProcessId, store.Name, store.Error, counts.Records, counts.Tombstones, counts.Partitions,
+            "akka", Environment.ProcessId, store.Name, node.Telemetry.StorageError,
+            counts.Records, counts.Tombstones, counts.Partitions,
             store.HintOwners().ToImmutableSortedDictionary(static o => o.Name, store.HintCount),
             [.. view.Everybody.Select(n => new NodeReachability(n, view.IsReachable(n), node.HttpUrlOf(n)) { RoundTrip = view.WayTo(n) })],
             node.RequestsInFlight, node.Counters())
@@ -135,7 +136,7 @@ internal class NodePort(DynamoSystem initial, BackupJob backups) : IInternalNode
     {
         if (Failure is { } failure) return failure;
         var view = _node.View;
-        return NodeStatus.Reason(view.Rings?.Absence ?? "", StartupReasonOf(view), _node.Store.Error);
+        return NodeStatus.Reason(view.Rings?.Absence ?? "", StartupReasonOf(view), _node.Telemetry.StorageError);
     }
 
     public async Task<string> Backup(string folder, long? bytesPerSecond)

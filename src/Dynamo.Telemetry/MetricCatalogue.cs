@@ -124,6 +124,8 @@ public static class MetricCatalogue
         Gauge("dynamo_watchers", "Watch requests that wait on this node.", static node => node.Watches.Watchers),
         Gauge("dynamo_watch_log_bytes", "Size of this node's change logs.", static node => node.Watches.LogBytes, "By"),
         Gauge("dynamo_storage_healthy", "1 while the store works, else 0.", static node => node.StorageError is null ? 1 : 0),
+        new("dynamo_storage_stalled", MetricKind.Gauge, "", "1 while a write has been pending for over 20 s, else 0.",
+            static node => [new Sample(node.IsStoreStalled ? 1 : 0, "directory", node.StoreFolder)]),
         CommitDuration, CommitWrites,
         Gauge("dynamo_storage_queued_writes", "Writes that wait for the store.", static node => node.Store.QueuedWrites),
         Gauge("dynamo_storage_queued_bytes", "Bytes of the values in writes that wait for the store.", static node => node.Store.QueuedBytes, "By"),

@@ -92,6 +92,12 @@ public sealed partial record NodeReading
     /// <summary>The store's error message; null while it is healthy.</summary>
     public string? StorageError { get; init; }
 
+    /// <summary>Whether a write has been pending for too long.</summary>
+    internal bool IsStoreStalled { get; init; }
+
+    /// <summary>The store's directory, or empty if the engine does not report one.</summary>
+    internal string StoreFolder { get; init; } = "";
+
     /// <summary>The number of records, tombstones and non-empty partitions in the local store.</summary>
     public StoreCounts Held { get; init; }
 

@@ -36,6 +36,7 @@ public sealed class NodeTelemetry : IDisposable
     private volatile ClusterView? _view;
     private volatile int _requestsInFlight;
     private volatile Tuple<LinkProgress, TimeSpan>? _linked;
+    private volatile string? _stall;
 
     // Replica reads and writes that have not been added to _counters yet.
     private long _replicaReads, _replicaWrites;
@@ -95,6 +96,9 @@ public sealed class NodeTelemetry : IDisposable
     /// <summary>Counters of the messages sent to peer nodes, updated by a runtime that has peer connections.</summary>
     public LinkTraffic Link { get; } = new();
 
+    /// <summary>The store's error or stall, or null if it works.</summary>
+    internal string? StorageError => _stall ?? _store.Error;
+
     internal SerialStages Stages { get; } = new();
 
     /// <summary>The cluster's DynamoDB tables.</summary>
@@ -141,6 +145,7 @@ public sealed class NodeTelemetry : IDisposable
             return;
         }
 
+        if (observation is Observation.StoreStalled stall) _stall = stall.Error;
         lock (_lock) _counters.Count(observation);
         if (observation is Observation.RequestEnded ended) NodeMeter.RecordRequest(this, ended);
         else _vectors.On(observation);
@@ -170,7 +175,7 @@ public sealed class NodeTelemetry : IDisposable
         Top.Advance();
         Audit.Advance();
         if (_options.Log is null) return;
-        var error = _store.Error;
+        var error = StorageError;
         lock (_eventsLock) _events.Check(error);
     }
 
@@ -216,7 +221,9 @@ public sealed class NodeTelemetry : IDisposable
             Stages = Stages,
             Detours = Link.Detours,
             Engine = _store.Name,
-            StorageError = _store.Error,
+            StorageError = StorageError,
+            IsStoreStalled = _stall is not null,
+            StoreFolder = (_store as IDiskUsage)?.Folder ?? "",
             Held = _store.Counts(),
             Store = _store.Measures(),
             Hints = _store.HintOwners().ToImmutableSortedDictionary(static o => o.Name, _store.HintCount),
