@@ -67,6 +67,9 @@ internal sealed class SimulatedNode(int index, NodeId name, SimulatedDisk disk, 
 
     public DiskFullness FullDisk { get; set; }
 
+    /// <summary>Whether syncs do not end.</summary>
+    public bool IsDiskHanging { get; set; }
+
     /// <summary>The response callbacks of pending client requests, by request id.</summary>
     public SortedDictionary<ulong, Action<Outcome?>> Clients { get; } = [];
 

@@ -73,6 +73,9 @@ internal sealed partial class Simulator
     /// <summary>An observer of the messages within the cluster, including those that a node sends to itself.</summary>
     public Action<NodeId, NodeId, Message>? OnSend { get; set; }
 
+    /// <summary>An observer of the writes that have become durable.</summary>
+    public Action<SimulatedNode, IReadOnlyList<StoreChange>>? OnStored { get; set; }
+
     /// <summary>Schedules a step of a node's vector threads. Without it, the steps take no time.</summary>
     public Action<SimulatedNode, Action>? DeferVectorStep { get; set; }
 
@@ -337,6 +340,9 @@ internal sealed partial class Simulator
                 node.CountWake(Now);
                 Wake(node);
                 break;
+            case EventKind.Synced when node.IsDiskHanging:
+                _events.Add(Now + Second, scheduled);
+                break;
             case EventKind.Synced:
                 EndSync(node);
                 break;
@@ -532,6 +538,7 @@ internal sealed partial class Simulator
     {
         if (RecordsDisks) Recorder.Durable(node.Name, write.Changes, Now);
         Invariants?.Stores.OnDurable(node, write.Changes);
+        OnStored?.Invoke(node, write.Changes);
     }
 
     private void BeginSync(SimulatedNode node)
@@ -547,7 +554,7 @@ internal sealed partial class Simulator
 
     private void EndSync(SimulatedNode node)
     {
-        var fails = node.FullDisk != DiskFullness.None
+        var fails = node.FullDisk != DiskFullness.None || node.Disk.Overflows()
             || (node.DiskFailsUntil > Now && !Healed && _diskRandom.Chance(0.5));
         if (fails) Recorder.History.WritesFailed = true;
         var ended = node.Disk.EndSync(fails);

@@ -3,6 +3,8 @@ namespace Dynamo.Simulation.Tables;
 /// <summary>One lasting fault in an otherwise healthy cluster, during which availability is checked.</summary>
 internal sealed class Outage(TableCluster cluster, ConsistentCluster faults, RunJournal journal)
 {
+    private const long SickNodeLoad = 8 * Second;
+
     private readonly Simulator _simulator = cluster.Simulator;
     private readonly Prng _random = new(cluster.Simulator.Environment.Seed ^ 0x0D7A6E);
 
@@ -32,7 +34,9 @@ internal sealed class Outage(TableCluster cluster, ConsistentCluster faults, Run
         _simulator.ExtraDelay = static _ => 0;
         faults.HealAll();
         var hasMoved = fault.IsResize || faults.Healing.IsEnabled;
-        return hasMoved ? faults.AwaitRing(lastPauseEnd: 0) ?? faults.AwaitGroups() : null;
+        return !hasMoved ? null
+            : faults.AwaitRing(lastPauseEnd: 0) ?? faults.AwaitGroups()
+                ?? faults.HealAroundSickNodes(() => startLoad(SickNodeLoad));
     }
 
     private OutageFault Begin()

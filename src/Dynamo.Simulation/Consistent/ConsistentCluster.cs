@@ -78,6 +78,10 @@ internal sealed class ConsistentCluster
         return $"The groups have not moved to their owners after everything healed: {Groups.Describe()}.";
     }
 
+    /// <summary>Runs a <see cref="SickNodeDrill"/> if one is due. Returns the violation, or null.</summary>
+    public string? HealAroundSickNodes(Action runLoad) =>
+        new SickNodeDrill(_simulator, runLoad) is { IsDue: true } drill ? drill.Run() ?? AwaitGroups() : null;
+
     // Routine comparisons must find the damage that no request meets, but they do not read large values. Only the
     // weekly verification does. The repair that it starts covers a whole group, so it waits for the small rows.
     private bool AwaitRepairs()

@@ -7,6 +7,8 @@ namespace Dynamo.Simulation;
 /// <summary>Checks that consistent keys are linearizable under faults, recover afterwards, and leave no rows behind.</summary>
 internal sealed class ConsistentRun
 {
+    private const int SickNodeOperations = 30;
+
     private readonly Simulator _simulator;
     private readonly ConsistentCluster _cluster;
     private readonly ConsistentWorkload _workload;
@@ -68,6 +70,7 @@ internal sealed class ConsistentRun
         if (!Check().IsClean) return null;
         return _cluster.AwaitRing(_workload.LastPauseEnd) ?? UseEveryKey()
             ?? (_maintenance.IsDue ? _maintenance.Run(_workload.Run) ?? UseEveryKey() : null)
+            ?? _cluster.HealAroundSickNodes(() => _workload.Run(SickNodeOperations))
             ?? (Environment.LosesMajority ? _cluster.Healing.WhilePaused(_loss.Run) ?? UseEveryKey() : null)
             ?? RemoveEveryKey();
     }

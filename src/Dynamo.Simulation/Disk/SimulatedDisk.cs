@@ -14,7 +14,7 @@ namespace Dynamo.Simulation;
 /// The changes of one write are applied atomically, in order. A failed sync fails all its writes, and all that were
 /// enqueued before the failure was known, because they may depend on reads of the lost changes.
 /// </remarks>
-internal sealed class SimulatedDisk : INodeStore, IRowRebuilder
+internal sealed partial class SimulatedDisk : INodeStore, IRowRebuilder
 {
     // In bytes. Longer values are stored separately from their keys.
     private const int MaxInlineBytes = 500;
