@@ -1,0 +1,199 @@
+using Dynamo.Prerequisites;
+using Xunit.Abstractions;
+
+namespace Dynamo.Node.Tests;
+
+/// <summary>One of five node processes cannot vote although it runs, and after it is healed another one dies.</summary>
+[Trait("Speed", "Slow")]
+public sealed class SickNodeTests : IAsyncLifetime
+{
+    // They are neighbors on the ring, so many partitions have both as owners.
+    private const int Sick = 4, Dead = 3;
+
+    // While a data directory has a sibling named DIRECTORY.eio or DIRECTORY.hang, the writes to it fail or hang.
+    private const string SickDisk = """
+        #define _GNU_SOURCE
+        #include <errno.h>
+        #include <stdio.h>
+        #include <string.h>
+        #include <sys/syscall.h>
+        #include <unistd.h>
+
+        static int has_flag(int file, const char *suffix) {
+            char link[32], path[4096 + 8] = { 0 };
+            sprintf(link, "/proc/self/fd/%d", file);
+            char *name = readlink(link, path, 4096) > 0 ? strrchr(path, '/') : NULL;
+            return name && strcpy(name, suffix) && access(path, F_OK) == 0;
+        }
+
+        ssize_t pwrite64(int file, const void *from, size_t count, off64_t offset) {
+            while (has_flag(file, ".hang")) usleep(100000);
+            if (!has_flag(file, ".eio")) return syscall(SYS_pwrite64, file, from, count, offset);
+            errno = EIO;
+            return -1;
+        }
+
+        ssize_t pwrite(int file, const void *from, size_t count, off_t offset) {
+            return pwrite64(file, from, count, offset);
+        }
+        """;
+
+    private readonly DirectoryInfo _build = Directory.CreateTempSubdirectory("dynamo-sick-disk-");
+    private readonly NodeProcesses _nodes;
+    private readonly HealingTable _table;
+    private bool _isMounted;
+
+    public SickNodeTests(ITestOutputHelper output)
+    {
+        _nodes = new NodeProcesses(output, 5, 0, HealingTable.Setting, "dynamo.cluster.partitions=16")
+        {
+            Environment = new Dictionary<string, string> { ["LD_PRELOAD"] = Library },
+        };
+        _table = new HealingTable(_nodes, items: 160) { Targets = [0, 1, 2] };
+    }
+
+    private string Library => Path.Combine(_build.FullName, "sick-disk.so");
+
+    private string Folder => _nodes.Folder(Sick);
+
+    public async Task InitializeAsync()
+    {
+        await File.WriteAllTextAsync($"{Library}.c", SickDisk);
+        await Run("gcc", "-shared", "-fPIC", "-o", Library, $"{Library}.c");
+    }
+
+    public async Task DisposeAsync()
+    {
+        foreach (var node in _nodes.Alive.ToArray()) await _nodes.Kill(node);
+        if (_isMounted) await Run("umount", "--lazy", Folder);
+        await _nodes.DisposeAsync();
+        _build.Delete(recursive: true);
+    }
+
+    [RootFact]
+    public async Task A_node_with_a_full_disk_is_healed()
+    {
+        await Mount();
+        await _table.Create();
+        await LeaveFree(0);
+        _table.Padding = 20_000;
+
+        await WhenHealed();
+
+        await AssertSecondDeathIsSurvived(0, 1, 2, Sick);
+    }
+
+    [RootFact]
+    public async Task A_node_whose_disk_returns_errors_is_healed_and_returns_after_a_repair()
+    {
+        await _table.Create();
+        await File.WriteAllTextAsync($"{Folder}.eio", "");
+
+        await WhenHealed();
+
+        await AssertSecondDeathIsSurvived(0, 1, 2, Sick);
+        File.Delete($"{Folder}.eio");
+        await _nodes.WhenLogged(0, $"{NodeProcesses.Name(Sick)} is in again");
+    }
+
+    [RootFact]
+    public async Task A_node_whose_writes_hang_names_its_disk_and_is_healed()
+    {
+        await _table.Create();
+        await File.WriteAllTextAsync($"{Folder}.hang", "");
+
+        await WhenHealed();
+
+        var stall = $"The disk of {Folder} has stalled";
+        await _nodes.WhenLogged(Sick, stall);
+        var status = (await _nodes.Admin(Sick, "/admin/node"))!.Value;
+        Assert.StartsWith(stall, status.GetProperty("storage").GetProperty("error").GetString());
+        var metrics = await TableNode.Http.GetStringAsync(new Uri($"{_nodes.Url(Sick)}/metrics"));
+        Assert.Contains($"dynamo_storage_stalled{{directory=\"{Folder}\"}} 1", metrics);
+        await AssertSecondDeathIsSurvived(0, 1, 2, Sick);
+    }
+
+    [RootFact]
+    public async Task A_node_that_crashes_three_seconds_after_each_start_goes_out_once()
+    {
+        await _table.Create();
+        using var stop = new CancellationTokenSource();
+        var crashes = CrashRepeatedly(stop.Token);
+        try
+        {
+            await WhenHealed();
+
+            await AssertSecondDeathIsSurvived(0, 1, 2);
+            Assert.DoesNotContain("is in again", _nodes.Log);
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await crashes;
+        }
+    }
+
+    [RootFact]
+    public async Task A_node_that_returns_without_room_for_its_share_stays_out()
+    {
+        await Mount();
+        await _table.Create();
+        await _nodes.Kill(Sick);
+        await WhenHealed();
+
+        // Three fifths of the items are its share, which therefore grows by 25 MiB.
+        _table.Padding = 275_000;
+        await _table.UseEveryItem();
+        await LeaveFree(12 << 20);
+        _table.Start(Sick);
+
+        await _table.UseUntil(0, "the return is blocked", static findings => findings.Contains("80% of its disk"));
+        await AssertSecondDeathIsSurvived(0, 1, 2, Sick);
+    }
+
+    private static async Task Run(params string[] command)
+    {
+        var run = await ProgramRun.Of(command[0], command[1..]);
+        Assert.True(run.ExitCode == 0, run.Output);
+    }
+
+    private async Task Mount()
+    {
+        await Run("mount", "-t", "tmpfs", "-o", "size=256m", "dynamo-test", Directory.CreateDirectory(Folder).FullName);
+        _isMounted = true;
+    }
+
+    // A ballast file takes the rest, because a mount cannot shrink below what the node writes meanwhile.
+    private async Task LeaveFree(long bytes)
+    {
+        var size = new DriveInfo(Folder).AvailableFreeSpace - bytes - (1 << 20);
+        await Run("fallocate", "--length", $"{size}", Path.Combine(Folder, "ballast"));
+    }
+
+    private async Task CrashRepeatedly(CancellationToken stop)
+    {
+        while (!stop.IsCancellationRequested)
+        {
+            await _nodes.Kill(Sick);
+            _table.Start(Sick);
+            await Task.Delay(TimeSpan.FromSeconds(3), CancellationToken.None);
+        }
+    }
+
+    private Task WhenHealed() =>
+        _table.UseUntil(0, "the votes have moved", static findings => findings.Contains("\"healed\""));
+
+    private async Task AssertSecondDeathIsSurvived(params int[] targets)
+    {
+        await _nodes.Kill(Dead);
+        foreach (var node in targets)
+        {
+            await Eventually($"{NodeProcesses.Name(node)} has noticed the death", async () =>
+                (await _nodes.Membership.Seen(_nodes.Url(node)))?.Reachable.Contains(NodeProcesses.Name(Dead)) == false);
+        }
+
+        (_table.Targets, _table.MaxAttempts) = (targets, 1);
+        await _table.UseEveryItem();
+        await _table.AssertScanFindsEveryItem();
+    }
+}
