@@ -18,7 +18,7 @@ internal sealed record TriggerSummary(string Table, string Name, TriggerOptions 
     /// <summary>The reason why it is failing, stopped or unknown, or null.</summary>
     public string? Error { get; init; }
 
-    /// <summary>The sequence number of the next record of each shard that is failing.</summary>
+    /// <summary>The sequence numbers of the records that have failed alone while the handler was up.</summary>
     public IReadOnlyList<string> BlockedAt { get; set; } = [];
 
     public long DeadLetters { get; init; }

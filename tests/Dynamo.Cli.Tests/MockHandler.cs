@@ -10,6 +10,10 @@ namespace Dynamo.Cli.Tests;
 /// <summary>A trigger's handler on loopback.</summary>
 internal sealed class MockHandler(WebApplication app) : IAsyncDisposable
 {
+    private int _calls;
+
+    public int Calls => _calls;
+
     public string Url => app.Urls.First();
 
     public ConcurrentQueue<JsonElement> Records { get; } = [];
@@ -30,12 +34,16 @@ internal sealed class MockHandler(WebApplication app) : IAsyncDisposable
         return handler;
     }
 
+    public static List<JsonElement> BatchOf(HttpContext http) => (List<JsonElement>)http.Items[nameof(Records)]!;
+
     public ValueTask DisposeAsync() => app.DisposeAsync();
 
     private async Task Serve(HttpContext http)
     {
         var batch = await http.Request.ReadFromJsonAsync<JsonElement>();
-        foreach (var record in batch.GetProperty(nameof(Records)).EnumerateArray()) Records.Enqueue(record);
+        http.Items[nameof(Records)] = batch.GetProperty(nameof(Records)).EnumerateArray().ToList();
+        BatchOf(http).ForEach(Records.Enqueue);
+        Interlocked.Increment(ref _calls);
         await Respond(http);
     }
 }

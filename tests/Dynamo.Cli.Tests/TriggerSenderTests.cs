@@ -44,6 +44,50 @@ public sealed class TriggerSenderTests
         Assert.DoesNotContain("secret", $"{result.Error}");
     }
 
+    [Theory]
+    [InlineData(200, "null", "None", "None")]
+    [InlineData(200, "'Task timed out after 1.00 seconds'", "None", "None")]
+    [InlineData(200, "{'batchItemFailures':[]}", "None", "None")]
+    [InlineData(200, "Task timed out after 1.00 seconds", "Ambiguous", "None")]
+    [InlineData(200, "", "Ambiguous", "None")]
+    [InlineData(202, "", "Ambiguous", "None")]
+    [InlineData(200, "{'errorType':'TypeError'}", "Handler", "Handler")]
+    [InlineData(200, "{'batchItemFailures':[{'itemIdentifier':''}]}", "Handler", "Handler")]
+    [InlineData(200, "{'errorType':'Runtime.ImportModuleError'}", "Ambiguous", "Handler")]
+    [InlineData(400, "", "Outage", "Handler")]
+    [InlineData(500, "", "Ambiguous", "Handler")]
+    [InlineData(502, "", "Ambiguous", "Ambiguous")]
+    [InlineData(503, "", "Outage", "Outage")]
+    public void A_Lambda_invoke_route_has_stricter_rules(int status, string body, string onLambda, string elsewhere)
+    {
+        var response = new HandlerResponse(status, body.Replace('\'', '"'));
+        Assert.Equal(onLambda, FaultAt("2015-03-31/functions/function/invocations"));
+        Assert.Equal(onLambda, FaultAt("proxy/2015-03-31/functions/Stack/Orders/invocations"));
+        Assert.Equal(elsewhere, FaultAt("invocations"));
+
+        string FaultAt(string path) => $"{BatchResult.Of($"http://localhost/{path}", response, Batch).Fault}";
+    }
+
+    [Theory]
+    [InlineData("10", " Retry-After is 10 s.")]
+    [InlineData("1.9", " Retry-After is 2 s.")]
+    [InlineData("99999999999999", " Retry-After is 300 s.")]
+    [InlineData("Mon, 04 May 2026 09:30:20 GMT", " Retry-After is 20 s.")]
+    [InlineData("Mon, 04 May 2026 09:29:00 GMT", "")]
+    [InlineData("-1", "")]
+    [InlineData("soon", "")]
+    public async Task Retry_After_is_a_number_or_a_date(string header, string expected)
+    {
+        await using var handler = await MockHandler.Start();
+        handler.Respond = http =>
+        {
+            (http.Response.StatusCode, http.Response.Headers.RetryAfter) = (503, header);
+            http.Response.Headers.Date = "Mon, 04 May 2026 09:30:00 GMT";
+            return Task.CompletedTask;
+        };
+        Assert.EndsWith($"status 503.{expected}", await Post(handler.Url, Loopback));
+    }
+
     [Fact]
     public async Task Unlisted_targets_and_redirects_get_no_request()
     {

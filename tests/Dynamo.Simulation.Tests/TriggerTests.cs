@@ -11,6 +11,9 @@ public sealed class TriggerTests
 {
     private const long Poison = 7;
 
+    private static readonly (string, object)[] GiveUp =
+        [("From", "start"), ("MaxAttempts", 2), ("DeadLetterTable", "failed")];
+
     private readonly RunJournal _journal = new();
     private QuietTables _tables = null!;
     private int _written;
@@ -61,10 +64,7 @@ public sealed class TriggerTests
     [Fact]
     public void A_poison_record_becomes_one_dead_letter_and_an_outage_causes_none() => Run(async () =>
     {
-        await Cluster.Insist("CreateTable", JsonElement.Parse("""
-            {"TableName":"failed","BillingMode":"PAY_PER_REQUEST","KeySchema":[{"AttributeName":"id","KeyType":"HASH"}],
-             "AttributeDefinitions":[{"AttributeName":"id","AttributeType":"S"}]}
-            """));
+        await Cluster.Insist("CreateTable", SimulatedHandler.DeadLetterTable);
         await Put(20);
         var handler = await Create(
             "poisoned", _ => new(Cluster.Pick([401, 403, 404, 429, 502, 503, 504])),
@@ -80,6 +80,77 @@ public sealed class TriggerTests
         Assert.InRange(Number(await handler.Status(), "last_dead_letter_seconds"), 0, 600);
         var loop = await Cluster.Call("CreateTrigger", new SimulatedHandler(Cluster, "failed", "loop").Request());
         Assert.Contains("is a dead-letter table", $"{loop}");
+    });
+
+    [Fact]
+    public void A_probe_is_processed_once_and_keeps_the_order_of_its_item() => Run(async () =>
+    {
+        await Cluster.Insist("CreateTable", SimulatedHandler.DeadLetterTable);
+        await PutInOneShard(Poison, "h00", "h00", "h01", "h01", "h02");
+        var handler = await Create("crashing", CrashOnPoison, GiveUp);
+        await _tables.Until(async () => Number(await handler.Status(), "dead_letters") == 1);
+        await Cluster.Delay(5 * Second);
+        Assert.Equal([9, 11, 8, 10], handler.Records.Select(SimulatedHandler.ValueOf));
+    });
+
+    [Fact]
+    public void A_lone_record_is_blamed_only_once_another_shard_has_succeeded() => Run(async () =>
+    {
+        await PutInOneShard(Poison, "h00");
+        var handler = await Create("crashing", CrashOnPoison, ("From", "start"));
+        await _tables.Until(() => Task.FromResult(handler.Calls >= 5));
+        var status = (await handler.Status())!.Value;
+        Assert.Empty(status.List("blocked_at"));
+        Assert.Matches("^The handler is down.*If it is up.*dynamo trigger skip source crashing", status.Text("error"));
+        await Cluster.Insist("PutItem", Source.Put("h10", 1));
+        await _tables.Until(async () => (await handler.Status())!.Value.List("blocked_at") is [_]);
+        status = (await handler.Status())!.Value;
+        Assert.DoesNotContain("down", status.Text("error"));
+
+        // A sequence number ends with its shard.
+        var other = Assert.Single(handler.Records).Text("dynamodb", "SequenceNumber")!;
+        Assert.NotEqual(other[^2..], $"{status.List("blocked_at")[0]}"[^2..]);
+    });
+
+    [Fact]
+    public void An_expired_record_is_not_a_probe() => Run(async () =>
+    {
+        var handler = await Create("crashing", CrashOnPoison);
+        await PutInOneShard(1, "h00");
+        _tables.Service.FreeDiskBytes = static () => 1 << 20;
+        await Maintain();
+        await PutInOneShard(Poison, "h01");
+        await _tables.Until(async () => $"{await handler.Status()}".Contains("no other record"));
+        Assert.Equal([1], Values(handler));
+    });
+
+    [Fact]
+    public void A_load_balancer_with_one_dead_server_of_two_causes_no_dead_letter() => Run(async () =>
+    {
+        await Cluster.Insist("CreateTable", SimulatedHandler.DeadLetterTable);
+        await PutInOneShard(1, "h00", "h01", "h02", "h03", "h04", "h05");
+        var calls = 0;
+        var handler = await Create("balanced", _ => calls++ % 2 == 0 ? new(502) : null, GiveUp);
+        await Cluster.Delay(10 * Second);
+        Assert.Equal(Range(1, 6), Values(handler));
+    });
+
+    [Theory]
+    [InlineData(10, 10)]
+    [InlineData(86_400, 300)]
+    public void Retry_After_delays_every_shard_up_to_a_limit(int requested, int expected) => Run(async () =>
+    {
+        await Put(20);
+        var throttled = new HandlerResponse(429) { RetryAfter = TimeSpan.FromSeconds(requested) };
+        var handler = await Create("throttled", _ => throttled, ("From", "start"), ("Concurrency", 1));
+        await _tables.Until(() => Task.FromResult(handler.Calls > 0));
+        await Cluster.Delay((expected - 1) * Second);
+        Assert.Equal(1, handler.Calls);
+        await Cluster.Delay(4 * Second);
+        Assert.Equal(2, handler.Calls);
+        handler.Rejects = static _ => null;
+        await Cluster.Insist("ResumeTrigger", handler.Request());
+        Assert.InRange(await UntilDelivered(handler), 0, 5);
     });
 
     [Fact]
@@ -244,6 +315,9 @@ public sealed class TriggerTests
     private static HandlerResponse? RejectPoison(List<JsonElement> batch) =>
         batch.Select(SimulatedHandler.ValueOf).Contains(Poison) ? new(500) : null;
 
+    private static HandlerResponse? CrashOnPoison(List<JsonElement> batch) =>
+        RejectPoison(batch) is null ? null : new(502);
+
     private void AssertFindings(string[] checkers) =>
         Assert.Equal(checkers, _journal.Verdict.Findings.Select(static finding => finding.Checker));
 
@@ -274,6 +348,13 @@ public sealed class TriggerTests
         foreach (var value in Range(_written + 1, _written + items))
             await Cluster.Insist("PutItem", (Source with { Number = value }).Put("h00", value));
         _written += items;
+    }
+
+    // The pauses keep the items in this order in the log.
+    private async Task PutInOneShard(long firstValue, params string[] names)
+    {
+        foreach (var (i, name) in names.Index())
+            await Task.WhenAll(Cluster.Insist("PutItem", Source.Put(name, firstValue + i)), Cluster.Delay(Second));
     }
 
     // The first two runs store checkpoints, which are older than the stream's retention at the third.

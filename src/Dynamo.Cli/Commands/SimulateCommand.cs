@@ -109,7 +109,8 @@ internal static class SimulateCommand
             ?? throw UsageError($"There is no profile {wanted}; --help lists them.");
         if (bug is not null && profile.Name != bug.Profile
             && (bug.Profile is Simulations.Tables or Simulations.Regions or Simulations.Offsite or Simulations.Vectors
-                || profile.Name is Simulations.Regions or Simulations.Offsite or Simulations.Vectors))
+                || profile.Name is Simulations.Regions or Simulations.Offsite or Simulations.Vectors
+                    or Simulations.Triggers))
             throw UsageError($"The mutant {bug.Name} needs the profile {bug.Profile}.");
         if (parse.GetValue(Nodes) is < 3 or > 1000) throw UsageError("There must be 3 to 1000 nodes.");
         if (parse.GetValue(Ops) is < 1) throw UsageError("There must be at least one operation.");

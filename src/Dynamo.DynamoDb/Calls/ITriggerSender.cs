@@ -7,6 +7,7 @@ internal interface ITriggerSender
     string? WhyForbidden(Uri url);
 
     /// <summary>Posts an event, and returns the response.</summary>
+    /// <exception cref="EndOfStreamException">The handler has accepted the connection, but not responded.</exception>
     /// <exception cref="IOException">The URL is forbidden, or the connection has failed.</exception>
     /// <exception cref="TimeoutException">The response was not complete in time.</exception>
     Task<HandlerResponse> Post(Uri url, ReadOnlyMemory<byte> body, TimeSpan timeout, CancellationToken cancel);
@@ -19,4 +20,7 @@ internal interface ITriggerSender
 internal sealed record HandlerResponse(int Status, string? Body = "", bool HasErrorHeader = false)
 {
     public const int MaxBytes = 256 << 10;
+
+    /// <summary>The delay in the header <c>Retry-After</c>, or zero.</summary>
+    public TimeSpan RetryAfter { get; init; }
 }

@@ -22,6 +22,8 @@ internal sealed class StreamRecord
     /// <summary>The position from which the record is read first.</summary>
     public ShardIterator Position => _position;
 
+    public Item Keys => _keys;
+
     public string SequenceNumber => field ??= _stream.SequenceNumber(_position.Shard, _position.Page, _position.Index);
 
     public string EventName => _change.Old is null ? "INSERT" : _change.New is null ? "REMOVE" : "MODIFY";

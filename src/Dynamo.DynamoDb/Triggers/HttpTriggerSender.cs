@@ -1,3 +1,5 @@
+using System.Globalization;
+using System.Net.Http.Headers;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Dynamo.Platform;
@@ -27,7 +29,10 @@ internal sealed class HttpTriggerSender(HttpOptions options) : ITriggerSender, I
         {
             using var response = await _clients.GetValue(target, NewClient).SendAsync(request, stop.Token);
             var text = response.IsSuccessStatusCode ? await Read(response.Content, stop.Token) : "";
-            return new((int)response.StatusCode, text, response.Headers.Contains("X-Amz-Function-Error"));
+            return new((int)response.StatusCode, text, response.Headers.Contains("X-Amz-Function-Error"))
+            {
+                RetryAfter = RetryAfter(response.Headers),
+            };
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
@@ -36,16 +41,18 @@ internal sealed class HttpTriggerSender(HttpOptions options) : ITriggerSender, I
         catch (HttpRequestException error)
         {
             var cause = error.GetBaseException().Message.TrimEnd('.');
-            throw new IOException(error.HttpRequestError switch
+            throw error.HttpRequestError switch
             {
-                HttpRequestError.SecureConnectionError => $"TLS with {url} has failed: {cause}. Check that it serves "
-                    + $"HTTPS, that its certificate has this host name, and the ca-file in {TriggerTarget.Setting}.",
+                HttpRequestError.SecureConnectionError => new IOException(
+                    $"TLS with {url} has failed: {cause}. Check that it serves HTTPS, that its certificate has this "
+                    + $"host name, and the ca-file in {TriggerTarget.Setting}."),
                 HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError =>
-                    $"{url} cannot be reached: {cause}.",
+                    new IOException($"{url} cannot be reached: {cause}."),
 
                 // The message of any other error can quote the response.
-                _ => $"{url} has closed the connection, or has sent an invalid HTTP response.",
-            });
+                _ => new EndOfStreamException(
+                    $"{url} has closed the connection, or has sent an invalid HTTP response."),
+            };
         }
     }
 
@@ -83,6 +90,13 @@ internal sealed class HttpTriggerSender(HttpOptions options) : ITriggerSender, I
             return null;
         }
     }
+
+    // The typed header rejects fractions and large numbers. A date is by the handler's clock.
+    private TimeSpan RetryAfter(HttpResponseHeaders headers) =>
+        headers.NonValidated.TryGetValues("Retry-After", out var values) && decimal.TryParse(
+            values.First(), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var seconds)
+            ? TimeSpan.FromSeconds((double)Math.Min(seconds, int.MaxValue))
+            : (headers.RetryAfter?.Date - (headers.Date ?? options.Time.GetUtcNow())).GetValueOrDefault();
 
     private (TriggerTarget? Target, string? Error) Check(Uri url) =>
         options.IsNodePort(url) ? (null, $"{url} is a node's own port. Use the URL of your handler.")

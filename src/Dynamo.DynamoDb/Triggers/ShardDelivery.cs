@@ -2,18 +2,31 @@ using Dynamo.Telemetry;
 
 namespace Dynamo.DynamoDb;
 
-/// <summary>The delivery of one shard to a trigger's handler: batches, retries and dead letters.</summary>
-internal sealed class ShardDelivery(TriggerJob job, TableStream stream, TriggerDefinition trigger)
+/// <summary>The delivery of one shard to a trigger's handler: batches, retries, probes and dead letters.</summary>
+internal sealed class ShardDelivery(
+    TriggerJob job, TableStream stream, TriggerDefinition trigger, HandlerState handler, TriggerCursor cursor)
 {
     private const int MaxEventBytes = 1 << 20, BatchesPerRead = 32, WarnAfterRetries = 6;
     private const double MinBackoffSeconds = 0.125, MaxBackoffSeconds = 30;
 
+    // With one, a load balancer could alternate between a dead server for the record and a live one for the probe.
+    private const int FailuresBeforeProbe = 2;
+
     private static readonly TimeSpan MaxTurn = TimeSpan.FromSeconds(2);
 
-    private int _batchSize = trigger.Options.BatchSize, _retries;
-    private long _retryAt = long.MinValue;
+    private readonly ShardProbes _probes = new();
+    private int _batchSize = trigger.Options.BatchSize, _retries, _ambiguousFailures;
+    private long _failedAt, _retryAt = long.MinValue;
 
-    public required TriggerCursor Cursor { get; set; }
+    // The result of testing the handler with other records since the last failure.
+    private enum Evidence
+    {
+        None,
+        NoOtherRecord,
+        HandlerIsUp,
+    }
+
+    public TriggerCursor Cursor { get; private set; } = cursor;
 
     private DynamoDbService Service => job.Service;
 
@@ -21,12 +34,27 @@ internal sealed class ShardDelivery(TriggerJob job, TableStream stream, TriggerD
 
     private TriggerOptions Options => trigger.Options;
 
-    public bool IsDue(LogExtent extent) => Cursor.IsBehind(stream, extent) && Time.GetTimestamp() >= _retryAt;
+    private ShardReader Reader => new(Service, stream) { RequiredGeneration = trigger.Generation };
+
+    // Without a dead-letter table, one attempt is enough to name the record in the status.
+    private bool NeedsProbe => _ambiguousFailures >= FailuresBeforeProbe
+        && Cursor.Failure is { } failure && (failure.Attempts == 0 || Options.DeadLetterTable is not null);
+
+    public bool IsDue(LogExtent extent) =>
+        Cursor.IsBehind(stream, extent) && Time.GetTimestamp() >= _retryAt && !handler.IsThrottled;
+
+    /// <summary>Continues from the stored cursor, which another node may have moved.</summary>
+    public void Reload(TriggerCursor stored)
+    {
+        if (stored.At != Cursor.At) OnAdvance(stored.At, previous: null);
+        Cursor = stored;
+    }
 
     /// <summary>Reads records, and sends them until one fails or the lane's other shards are due.</summary>
     /// <exception cref="TaskSupersededException">It may not send, or another node has moved the cursor.</exception>
     public async Task TakeTurn(Func<Task<bool>> maySend, CancellationToken cancel)
     {
+        var evidence = NeedsProbe ? await Probe(maySend, cancel) : Evidence.None;
         var (records, end, reserved) = (new List<TriggerRecord>(), Cursor.At, 0L);
         await job.Reads.Run(async () => (records, end, reserved) = await Read(), cancel);
         try
@@ -35,12 +63,15 @@ internal sealed class ShardDelivery(TriggerJob job, TableStream stream, TriggerD
             do
             {
                 if (!await maySend()) throw new TaskSupersededException();
+                if (handler.IsThrottled) return;
                 var batch = TriggerRecord.Fit(records.Take(_batchSize), MaxEventBytes);
                 var result = batch is [] ? new BatchResult(0) : await Send(batch, cancel);
-                var (done, next) = await Settle(batch, result);
+                var (done, next) = await Settle(batch, result, evidence);
+                evidence = Evidence.None;
                 records.RemoveRange(0, done);
-                Adapt(batch.Count, result.Fault, hasAdvanced: done > 0, next.Failure);
                 next = next with { At = records is [var first, ..] ? first.Position : end };
+                if (done > 0) OnAdvance(next.At, result.Acknowledged > 0 ? batch[done - 1] : null);
+                Adapt(batch.Count, result.Fault, next.Failure);
                 Cursor = await next.Write(Service.Store, trigger) ?? throw new TaskSupersededException();
             }
             while (records.Count > 0 && Cursor.Failure is null && Time.GetElapsedTime(startedAt) < MaxTurn);
@@ -51,12 +82,24 @@ internal sealed class ShardDelivery(TriggerJob job, TableStream stream, TriggerD
         }
     }
 
+    private async Task<Evidence> Probe(Func<Task<bool>> maySend, CancellationToken cancel)
+    {
+        TriggerRecord? probe = null;
+        await job.Reads.Run(async () => probe = await _probes.Choose(Reader, Cursor.At, IsWanted), cancel);
+        if (probe is null) return handler.HasSucceededSince(_failedAt) ? Evidence.HandlerIsUp : Evidence.NoOtherRecord;
+        if (!await maySend()) throw new TaskSupersededException();
+        if (handler.IsThrottled) return Evidence.None;
+        var hasSucceeded = (await Send([probe], cancel)).Fault == BatchFault.None;
+        _probes.OnResult(probe, hasSucceeded);
+        return hasSucceeded ? Evidence.HandlerIsUp : Evidence.None;
+    }
+
+    private bool IsWanted(StreamRecord record) => Options.Events.Contains(record.EventName, StringComparison.Ordinal);
+
     private async Task<(List<TriggerRecord> Records, ShardIterator End, long Reserved)> Read()
     {
-        var reader = new ShardReader(Service, stream) { RequiredGeneration = trigger.Generation };
-        var (read, end) = await reader.Read(Cursor.At, _batchSize * (Cursor.Failure is null ? BatchesPerRead : 1));
-        var records = TriggerRecord.Of(
-            read.Where(record => Options.Events.Contains(record.EventName, StringComparison.Ordinal)));
+        var (read, end) = await Reader.Read(Cursor.At, _batchSize * (Cursor.Failure is null ? BatchesPerRead : 1));
+        var records = TriggerRecord.Of(read.Where(record => IsWanted(record) && !_probes.IsProcessed(record)));
         var bytes = records.Sum(static record => (long)record.Json.Length);
         if (job.Memory.TryGrow(0, bytes)) return (records, end, bytes);
 
@@ -67,28 +110,33 @@ internal sealed class ShardDelivery(TriggerJob job, TableStream stream, TriggerD
 
     private async Task<BatchResult> Send(List<TriggerRecord> batch, CancellationToken cancel)
     {
+        var startedAt = Time.GetTimestamp();
         try
         {
             var (url, timeout) = (new Uri(Options.Url), TimeSpan.FromSeconds(Options.TimeoutSeconds));
             var response = await Service.TriggerSender!.Post(url, TriggerRecord.EventOf(batch), timeout, cancel);
-            return BatchResult.Of(Options.Url, response, batch);
+            var result = BatchResult.Of(Options.Url, response, batch);
+            handler.OnResult(startedAt, result);
+            return result;
         }
         catch (TimeoutException)
         {
-            return new(0, BatchFault.Overrun, $"{Options.Url} has not responded within {Options.TimeoutSeconds} s.");
+            return BatchResult.Ambiguous($"{Options.Url} has not responded within {Options.TimeoutSeconds} s.");
         }
         catch (IOException error)
         {
-            return BatchResult.Outage(error.Message);
+            return new(0, error is EndOfStreamException ? BatchFault.Ambiguous : BatchFault.Outage, error.Message);
         }
     }
 
     // Returns the number of records that are done, and the next cursor apart from its position.
-    private async Task<(int Done, TriggerCursor Next)> Settle(List<TriggerRecord> batch, BatchResult result)
+    private async Task<(int Done, TriggerCursor Next)> Settle(
+        List<TriggerRecord> batch, BatchResult result, Evidence evidence)
     {
         if (result.Error is not { } error) return (batch.Count, Cursor with { Failure = null });
         var record = batch[result.Acknowledged];
-        var isAttempt = result.Fault == BatchFault.Handler && batch.Count == 1;
+        var isAttempt = batch.Count == 1 && (result.Fault, evidence)
+            is (BatchFault.Handler, _) or (BatchFault.Ambiguous, Evidence.HandlerIsUp);
         var attempts = Cursor.Failure?.SequenceNumber == record.SequenceNumber ? Cursor.Failure.Attempts : 0;
         if (isAttempt) attempts++;
         if (isAttempt && Options.DeadLetterTable is not null && attempts >= Options.MaxAttempts)
@@ -105,19 +153,32 @@ internal sealed class ShardDelivery(TriggerJob job, TableStream stream, TriggerD
             }
         }
 
-        var failed = new TriggerFailure(record.SequenceNumber, $"{Service.Node.Self}: {error}", attempts);
-        return (result.Acknowledged, Cursor with { Failure = failed });
+        var isDown = attempts == 0 && result.Fault != BatchFault.Handler;
+        if (isDown && (result.Fault, evidence) is (BatchFault.Ambiguous, Evidence.NoOtherRecord))
+            error += " There is no other record to test it with. If it is up, write another item, or run 'dynamo "
+                + $"trigger skip {stream.Table.Name} {trigger.Name} --record {record.SequenceNumber}"
+                + $"{(stream.Table.Archived is null ? "" : " --deleted")}'.";
+        error = $"{(isDown ? "The handler is down. " : "")}{Service.Node.Self}: {error}";
+        return (result.Acknowledged, Cursor with { Failure = new(record.SequenceNumber, error, attempts) });
+    }
+
+    private void OnAdvance(ShardIterator at, TriggerRecord? previous)
+    {
+        _probes.OnAdvance(at, previous);
+        _retries = 0;
+        _ambiguousFailures = 0;
     }
 
     // The backoff grows only while the same batch is repeated, so that a poison record is isolated quickly.
-    private void Adapt(int sent, BatchFault fault, bool hasAdvanced, TriggerFailure? failure)
+    private void Adapt(int sent, BatchFault fault, TriggerFailure? failure)
     {
         if (fault == BatchFault.None) _batchSize = Math.Min(2 * _batchSize, Options.BatchSize);
         else if (fault != BatchFault.Outage) _batchSize = Math.Max(1, sent / 2);
-        if (hasAdvanced) _retries = 0;
         if (failure is null) return;
+        if (fault == BatchFault.Ambiguous && sent == 1) _ambiguousFailures++;
         var seconds = Math.Min(MinBackoffSeconds * Math.Pow(2, _retries), MaxBackoffSeconds);
-        _retryAt = Time.GetTimestamp() + (long)(seconds * Time.TimestampFrequency);
+        _failedAt = Time.GetTimestamp();
+        _retryAt = _failedAt + (long)(seconds * Time.TimestampFrequency);
         if (_batchSize < sent) return;
         _retries++;
         if (_retries == WarnAfterRetries)

@@ -52,5 +52,5 @@ internal sealed record TriggerCursor(ShardIterator At)
 /// <summary>The latest failure to deliver a record.</summary>
 /// <param name="SequenceNumber">The record's sequence number.</param>
 /// <param name="Error">The error message.</param>
-/// <param name="Attempts">The number of times that the handler has failed on this record alone.</param>
+/// <param name="Attempts">The number of times that this record has failed alone while the handler was up.</param>
 internal sealed record TriggerFailure(string SequenceNumber, string Error, int Attempts);

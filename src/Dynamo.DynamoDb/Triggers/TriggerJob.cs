@@ -10,6 +10,7 @@ internal sealed class TriggerJob(DynamoDbService service) : Job("Running the tri
     private const int LanesPerWatch = 4;
 
     private Dictionary<string, LogWatch> _watches = [];
+    private Dictionary<(string Id, int Revision), HandlerState> _handlers = [];
 
     public override TimeSpan? RetryAfter => TimeSpan.FromSeconds(1);
 
@@ -26,14 +27,17 @@ internal sealed class TriggerJob(DynamoDbService service) : Job("Running the tri
         // A table that has just been deleted can be listed twice.
         var tables = (await poll.WithArchive()).Where(it => it.Triggers is not []).DistinctBy(it => it.Id).ToList();
         var origin = new TriggerOrigin(service.Node);
+        var handlers = tables.SelectMany(static table => table.Triggers).Select(static it => (it.Id, it.Revision))
+            .Distinct().ToDictionary(static key => key, key => _handlers.GetValueOrDefault(key) ?? new(service.Time));
         var groups =
             from table in tables
             from trigger in table.Triggers
             where trigger.Mode == TriggerMode.Running && trigger.Generation == table.History?.Generation
             let stream = trigger.StreamIn(table)
             where stream is not null && !origin.IsCopy(trigger)
+            let handler = handlers[(trigger.Id, trigger.Revision)]
             from index in Enumerable.Range(0, TriggerLane.CountOf(trigger))
-            group new TriggerLane(this, new TableStream(table, stream), trigger, index)
+            group new TriggerLane(this, new TableStream(table, stream), trigger, handler, index)
                 by $"{table.History!.Log}-{index / LanesPerWatch}";
         var (steps, watches) = (new List<JobStep>(), new Dictionary<string, LogWatch>());
         foreach (var lanes in groups)
@@ -53,6 +57,7 @@ internal sealed class TriggerJob(DynamoDbService service) : Job("Running the tri
         }
 
         _watches = watches;
+        _handlers = handlers;
         return steps;
     }
 

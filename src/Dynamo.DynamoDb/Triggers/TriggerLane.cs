@@ -1,7 +1,8 @@
 namespace Dynamo.DynamoDb;
 
 /// <summary>The step that serves some of a trigger's shards in turn, with one call at a time.</summary>
-internal sealed class TriggerLane(TriggerJob job, TableStream stream, TriggerDefinition trigger, int index)
+internal sealed class TriggerLane(
+    TriggerJob job, TableStream stream, TriggerDefinition trigger, HandlerState handler, int index)
 {
     // A claim costs two writes, so it is kept between records. It ends regularly, so that the lane can move.
     private static readonly TimeSpan Linger = TimeSpan.FromSeconds(2), MaxStep = TimeSpan.FromSeconds(15);
@@ -61,8 +62,8 @@ internal sealed class TriggerLane(TriggerJob job, TableStream stream, TriggerDef
     {
         var cursors = await TriggerCursor.ReadAll(Store, trigger);
         var shards = _shards ?? [.. cursors.Where(cursor => cursor.At.Shard % CountOf(trigger) == index)
-            .Select(cursor => new ShardDelivery(job, stream, trigger) { Cursor = cursor })];
-        foreach (var shard in shards) shard.Cursor = cursors[shard.Cursor.At.Shard];
+            .Select(cursor => new ShardDelivery(job, stream, trigger, handler, cursor))];
+        foreach (var shard in shards) shard.Reload(cursors[shard.Cursor.At.Shard]);
         _shards = TriggerStatus.FindGap(Table, trigger, extent, cursors) is null ? shards : [];
     }
 

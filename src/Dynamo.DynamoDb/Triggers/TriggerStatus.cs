@@ -88,10 +88,10 @@ internal static class TriggerStatus
         var failures = cursors.Select(static cursor => cursor.Failure).OfType<TriggerFailure>().ToList();
         var state = trigger.Mode == TriggerMode.Paused ? TriggerSummary.Paused
             : failures is [] ? TriggerSummary.Active : TriggerSummary.Failing;
-        return Describe(table, trigger, state, failures.FirstOrDefault()?.Error) with
+        return Describe(table, trigger, state, failures.MinBy(static failure => failure.Attempts)?.Error) with
         {
             LagSeconds = lag,
-            BlockedAt = failures.ConvertAll(static failure => failure.SequenceNumber),
+            BlockedAt = [.. failures.Where(static it => it.Attempts > 0).Select(static it => it.SequenceNumber)],
             DeadLetters = cursors.Sum(static cursor => cursor.DeadLetters),
             LastDeadLetterSeconds = (store.Time.GetUtcNow() - cursors.Max(static c => c.LastDeadLetterAt))?.TotalSeconds,
         };

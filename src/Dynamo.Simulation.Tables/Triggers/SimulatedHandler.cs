@@ -8,17 +8,24 @@ internal sealed class SimulatedHandler
 {
     private readonly TableCluster _cluster;
 
-    public SimulatedHandler(TableCluster cluster, string table, string name)
+    public SimulatedHandler(TableCluster cluster, string table, string name, bool isLambda = false)
     {
         (_cluster, Table, Name) = (cluster, table, name);
+        Url = $"http://handler.invalid/{(isLambda ? $"2015-03-31/functions/{name}/invocations" : name)}";
         cluster.Handlers.Add(Url, this);
     }
+
+    /// <summary>The request that creates the dead-letter table <c>failed</c>.</summary>
+    public static JsonElement DeadLetterTable { get; } = JsonElement.Parse("""
+        {"TableName":"failed","BillingMode":"PAY_PER_REQUEST","KeySchema":[{"AttributeName":"id","KeyType":"HASH"}],
+         "AttributeDefinitions":[{"AttributeName":"id","AttributeType":"S"}]}
+        """);
 
     public string Table { get; }
 
     public string Name { get; }
 
-    public string Url => $"http://handler.invalid/{Name}";
+    public string Url { get; }
 
     /// <summary>The processed records, including duplicates.</summary>
     public List<JsonElement> Records { get; } = [];
@@ -29,11 +36,14 @@ internal sealed class SimulatedHandler
     /// <summary>The probability that a call fails in one of several ways.</summary>
     public double Flakiness { get; set; }
 
-    /// <summary>The microseconds that a call takes without a fault.</summary>
+    /// <summary>The microseconds that a record takes without a fault.</summary>
     public long Duration { get; set; } = 2_000;
 
     /// <summary>Returns the response with which a whole batch is rejected, or null to process it.</summary>
     public Func<List<JsonElement>, HandlerResponse?> Rejects { get; set; } = static _ => null;
+
+    /// <summary>Returns the failure with which a call ends at a record, or null to process that.</summary>
+    public Func<JsonElement, HandlerFailure?> FailsAt { get; set; } = static _ => null;
 
     private Prng Random => _cluster.Random;
 
@@ -56,8 +66,15 @@ internal sealed class SimulatedHandler
     public async Task<HandlerResponse?> Serve(List<JsonElement> batch)
     {
         var isLate = Random.Chance(Flakiness / 5);
-        await _cluster.Delay(isLate ? Random.Jitter(3 * Second) : Duration);
+        await _cluster.Delay(isLate ? Random.Jitter(3 * Second) : Duration * batch.Count);
         if (Rejects(batch) is { } rejection) return rejection;
+        if (batch.Select(FailsAt).Index().FirstOrDefault(static it => it.Item is not null) is (var at, { } failure))
+        {
+            Records.AddRange(batch.Take(at));
+            await _cluster.Delay(failure.Delay);
+            return failure.Response;
+        }
+
         var done = Random.Chance(Flakiness) ? Random.Below(batch.Count) : batch.Count;
         Records.AddRange(batch.Take(done));
         var failures = batch.Skip(done).Reverse()
@@ -72,6 +89,11 @@ internal sealed class SimulatedHandler
         };
     }
 }
+
+/// <summary>The end of a call that fails.</summary>
+/// <param name="Response">The response, or null if the connection breaks.</param>
+/// <param name="Delay">The microseconds until then.</param>
+internal sealed record HandlerFailure(HandlerResponse? Response, long Delay = 0);
 
 /// <summary>The connections from one process to the cluster's handlers.</summary>
 internal sealed class SimulatedSender(TableCluster cluster, SimulatedNode node) : ITriggerSender
@@ -91,7 +113,7 @@ internal sealed class SimulatedSender(TableCluster cluster, SimulatedNode node) 
         {
             var response = await handler.Serve(JsonElement.Parse(body.Span).List("Records"));
             if (node.Incarnation != incarnation) return;
-            if (response is null) cluster.Runtime.Post(node, () => Fail(new IOException("The connection was reset.")));
+            if (response is null) cluster.Runtime.Post(node, () => Fail(new EndOfStreamException("No response.")));
             else cluster.Runtime.Post(node, () => call.TrySetResult(response));
         }
 

@@ -20,7 +20,7 @@ internal sealed class TriggerOperator(TableCluster cluster, RunJournal journal, 
         if (_exists) cluster.Start($"delivering {stream.Arn} to {Handler.Name}", Run);
     }
 
-    private static string KeyOf(JsonElement record) => $"{record.Find("dynamodb", "Keys")}";
+    public static string KeyOf(JsonElement record) => $"{record.Find("dynamodb", "Keys")}";
 
     private async Task Run()
     {
