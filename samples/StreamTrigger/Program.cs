@@ -3,7 +3,7 @@ using System.Collections.Concurrent;
 using System.Numerics;
 using System.Text.Json.Nodes;
 
-var items = new ConcurrentDictionary<string, (BigInteger Sequence, JsonNode? Image)>();
+var items = new ConcurrentDictionary<string, ((string Stream, BigInteger Sequence) Version, JsonNode? Image)>();
 var app = WebApplication.Create(args);
 
 // Status 200 acknowledges the batch. An exception becomes status 500, and the batch is retried.
@@ -12,10 +12,13 @@ app.MapPost("/orders", (JsonObject batch) =>
     foreach (var record in batch["Records"]!.AsArray())
     {
         var change = record!["dynamodb"]!;
-        var next = (Sequence: BigInteger.Parse((string)change["SequenceNumber"]!), Image: change["NewImage"]);
 
-        // A duplicate can arrive after newer records, so a deleted item keeps its sequence number too.
-        items.AddOrUpdate(change["Keys"]!.ToJsonString(), next, (_, old) => old.Sequence > next.Sequence ? old : next);
+        // Sequence numbers start again in each stream. A stream's ARN ends with the time of its creation.
+        var version = ((string)record["eventSourceARN"]!, BigInteger.Parse((string)change["SequenceNumber"]!));
+        var (key, next) = (change["Keys"]!.ToJsonString(), (version, change["NewImage"]));
+
+        // A duplicate can arrive after newer records, so a deleted item keeps its version too.
+        items.AddOrUpdate(key, next, (_, old) => old.Version.CompareTo(version) > 0 ? old : next);
     }
 });
 
