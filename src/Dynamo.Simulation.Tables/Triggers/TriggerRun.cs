@@ -41,8 +41,11 @@ internal sealed class TriggerRun(TableCluster cluster, RunJournal journal)
     private Prng Random => cluster.Random;
 
     public static SimulationEnvironment Generate(ulong seed, FaultProfile profile, int? nodes, int? operations) =>
-        TableEnvironment.Generate(seed, profile, nodes ?? 3, operations ?? 50)
-            with { Newcomers = 1, FinalizesWithin = null };
+        TableEnvironment.Generate(seed, profile, nodes ?? 3, operations ?? 50) with
+        {
+            Newcomers = 1,
+            FinalizesWithin = null,
+        };
 
     public static SimulationReport Run(SimulationEnvironment environment, Mutant? mutant, TextWriter? output)
     {
