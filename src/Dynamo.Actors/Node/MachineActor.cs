@@ -74,7 +74,7 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool shares
 
         void OnWritten(WriteResult result)
         {
-            Wiring.Writes.OnEnded(result);
+            Wiring.Writes.OnEnded();
             _self.Tell(new Written(this, id, result));
         }
     }

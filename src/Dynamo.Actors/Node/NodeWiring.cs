@@ -30,6 +30,7 @@ internal sealed class NodeWiring : IMailboxes
         Telemetry.Health.Share("dynamo.upgrade.finalize", Settings.FinalizesUpgrades ? "auto" : "manual");
         _initialRing = Founding.ToRing();
         Replicas = new ReplicaDirectory(_initialRing.PartitionCount);
+        Writes = new WriteCounter(store);
         Requests = new RequestLimiter(this);
         Machines = new NodeMachines(Self, Founding, store, Settings with { Contacts = Options.Contacts }, Entropy)
         {
@@ -55,7 +56,7 @@ internal sealed class NodeWiring : IMailboxes
 
     public IStorageEngine Store { get; }
 
-    public WriteCounter Writes { get; } = new();
+    public WriteCounter Writes { get; }
 
     public NodeClock Clock { get; }
 

@@ -9,7 +9,7 @@ internal sealed record HealingGossip(RequestId Id, OutSet Out, HealingPause Paus
 /// <param name="Registers">The id of the request, and the registers as the node has them after merging.</param>
 /// <param name="IsStored">Whether the registers are durable.</param>
 /// <param name="Room">The bytes that the node may gain as a fallback; negative if its disk is too full.</param>
-/// <param name="PartitionBytes">The mean size of the partitions that it stores, or owns if it is listed.</param>
+/// <param name="PartitionBytes">The mean size of the partitions that it owns or stores.</param>
 /// <param name="Members">The members that it finds unfit, and those of the out set.</param>
 internal sealed record HealingReport(
     HealingGossip Registers, bool IsStored, long Room, long PartitionBytes, ImmutableArray<MemberEvidence> Members)
@@ -44,4 +44,8 @@ internal sealed record FitnessNotice(bool IsFit, TimeSpan FitFor, bool WantsRepl
 }
 
 /// <summary>The local voter's tally for each member of an out set, in the same order.</summary>
-internal sealed record VotesTallied(RegisterStamp Stamp, ImmutableArray<VoteTally> Tallies) : Message;
+internal sealed record VotesTallied(RegisterStamp Stamp, ImmutableArray<VoteTally> Tallies) : Message
+{
+    /// <summary>The size of the partitions that the node keeps as a former fallback.</summary>
+    public long KeptBytes { get; init; }
+}

@@ -147,10 +147,14 @@ internal sealed class ConsensusGroup
     public bool IsRetiredSource =>
         Role == GroupRole.Retired && HasResumed && IsOwnSource && !Configuration.IsForced && MovesGradually;
 
+    /// <summary>Whether the node is a member that has just left a group which it does not own.</summary>
+    public bool IsRetiredFallback =>
+        Role == GroupRole.Retired && IsOwnSource && IsMember && !RingOwners.Contains(_node.Self);
+
     private ImmutableArray<NodeId> RingOwners =>
         GroupOwners.Of(GroupConfiguration.TargetRingOf(_node.View).Ring, Type, Id.Partition, _node.View.FormatLevel);
 
-    public bool IsMember => _node.View.Rings?.Settled.Ring.Nodes.Contains(_node.Self) == true
+    private bool IsMember => _node.View.Rings?.Settled.Ring.Nodes.Contains(_node.Self) == true
         || GroupConfiguration.TargetRingOf(_node.View).Ring.Nodes.Contains(_node.Self);
 
     public bool Serves(int epoch) => IsServing && Configuration.Epoch == epoch;

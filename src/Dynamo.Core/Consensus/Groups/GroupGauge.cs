@@ -79,6 +79,9 @@ internal sealed class GroupGauge(ConsensusNode node, GroupTable groups) : Consen
             groups.All.Count(group => group.SubstitutesFor(member.Node)),
             AreBack: groups.IsLoaded && member.IsReturning && Node.IsReachable(member.Node)
                 && !groups.All.Any(group => group.Awaits(member.Node))));
-        Node.Send(Node.Self, new VotesTallied(set.Stamp, [.. tallies]));
+        var sizes = Node.Store.Sizes();
+        var kept = groups.All.Where(static group => group.IsRetiredFallback).Select(static group => group.Id.Partition)
+            .Distinct().Sum(partition => sizes?.GetValueOrDefault(partition).Bytes ?? 0);
+        Node.Send(Node.Self, new VotesTallied(set.Stamp, [.. tallies]) { KeptBytes = kept });
     }
 }

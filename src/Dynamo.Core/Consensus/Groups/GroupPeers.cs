@@ -115,6 +115,6 @@ internal sealed class GroupPeers(ConsensusNode node, ConsensusGroup group) : Con
     }
 
     // A fallback has the third copy until the owner has its own, even if that owner fails again meanwhile.
-    private bool IsAwaited(NodeId voter) => Node.IsReachable(voter) || (group.IsOwnSource && group.IsMember
+    private bool IsAwaited(NodeId voter) => Node.IsReachable(voter) || (group.IsRetiredFallback
         && Node.View.Out.Contains(voter) && Node.View.Out.Obeys(HealingRule.KeepCopyUntilReturned));
 }

@@ -29,6 +29,9 @@ internal sealed class FitnessMonitor(NodeId self, INodeStore store, NodeSettings
     /// <inheritdoc cref="PeerFitness.Duration"/>
     public TimeSpan DurationOf(NodeId node) => _peers.GetValueOrDefault(node)?.Duration ?? TimeSpan.Zero;
 
+    /// <summary>Returns whether a peer cannot vote, or could not a moment ago.</summary>
+    public bool HasJustFailed(NodeId node) => _peers.GetValueOrDefault(node)?.HasJustFailed == true;
+
     public void OnView(ClusterView view, Effects effects)
     {
         var before = _view;
@@ -38,6 +41,7 @@ internal sealed class FitnessMonitor(NodeId self, INodeStore store, NodeSettings
         foreach (var node in view.Peers)
         {
             if (!_peers.TryGetValue(node, out var peer)) _peers.Add(node, peer = new PeerFitness(settings));
+            peer.OnListed(view.Out.Contains(node));
             peer.OnReachability(view.IsReachable(node), view.HearsNobody);
             if (!HasNotices) peer.Forgive();
             if (isNews && before?.IsReachable(node) != true) Notify(node, wantsReply: false, effects);

@@ -128,8 +128,11 @@ internal sealed class Healer(NodeId self, INodeStore store, NodeSettings setting
         if (_survey is not var (id, reports)) return;
         _survey = null;
         reports[self] = CreateReport(id);
-        var isPaused = now < _registers.Pause.Until;
-        var survey = new HealingSurvey(_view, settings, Out, new SurveyEvidence(reports)) { IsPaused = isPaused };
+        var survey = new HealingSurvey(_view, settings, Out, new SurveyEvidence(reports))
+        {
+            IsPaused = now < _registers.Pause.Until,
+            HasJustFailed = Fitness.HasJustFailed,
+        };
         var next = survey.Decide();
         Report([.. HealingFindings.OfPause(_registers.Pause, now), .. HealingFindings.Of(survey, next)], effects);
         if (next.Members.SequenceEqual(Out.Members) && next.FullDisks.SequenceEqual(Out.FullDisks)) return;
@@ -146,8 +149,11 @@ internal sealed class Healer(NodeId self, INodeStore store, NodeSettings setting
         var room = _view.VoterId == 0 || (isSick && Out.Obeys(HealingRule.NeedStore))
             ? HealingReport.CannotWrite
             : (store as IDiskUsage)?.MeasureRoom(DiskProjection.MaxDiskPercent);
+
+        // If a return fails, the rows that this node has kept for it are cleared before it copies them again.
+        if (room is > HealingReport.CannotWrite and < long.MaxValue && !Out.IsEmpty) room += _tallied?.KeptBytes ?? 0;
         var sizes = (store.Sizes()?.Values ?? []).Select(static size => size.Bytes).DefaultIfEmpty().ToList();
-        var mean = sizes.Sum() / Math.Max(sizes.Count, Out.Contains(self) ? DiskProjection.CountOwned(_view, self) : 0);
+        var mean = sizes.Sum() / Math.Max(sizes.Count, DiskProjection.CountOwned(_view, self));
         return new(_registers.ToMessage(id), _registers.IsStored, room ?? long.MaxValue, mean, [.. members])
         {
             LargestBytes = sizes.Max(),

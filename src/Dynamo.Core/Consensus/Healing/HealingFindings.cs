@@ -30,7 +30,7 @@ internal static class HealingFindings
     private static HealthFinding Return(HealingSurvey survey, OutMember member)
     {
         var node = member.Node;
-        if (survey.ObstacleToReturn(member) is { } obstacle)
+        if (!member.IsReturning && survey.ObstacleToReturn(node) is { } obstacle)
         {
             return new(
                 HealthSeverity.Warning, "healing_blocked", node.Name,
@@ -40,7 +40,7 @@ internal static class HealingFindings
 
         var state = member.IsReturning
             ? "are moving back"
-            : $"move back once it has worked for {Format(HealingTimes.ReturnTime(survey.Settings))}";
+            : $"move back once it has worked for at least {Format(HealingTimes.ReturnTime(survey.Settings))}";
         return new(HealthSeverity.Note, "returning", node.Name, $"The votes of {node} {state}.", "");
     }
 
@@ -61,7 +61,7 @@ internal static class HealingFindings
     private static HealthFinding Down(HealingSurvey survey, NodeId node, string check, string state)
     {
         var (condition, action) = survey.View.Impaired.Contains(node)
-            ? ("unable to vote", "Repair its disk or stop its crashes; its log has the cause.")
+            ? ("unable to vote", "Resolve the cause in its log, or stop it and then replace it.")
             : ("down", "Start it, or replace it if it is lost for good.");
         return new(
             HealthSeverity.Warning, check, node.Name,

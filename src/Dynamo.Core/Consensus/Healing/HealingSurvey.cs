@@ -14,6 +14,9 @@ internal sealed class HealingSurvey(ClusterView view, NodeSettings settings, Out
 
     public required bool IsPaused { get; init; }
 
+    /// <inheritdoc cref="FitnessMonitor.HasJustFailed"/>
+    public required Func<NodeId, bool> HasJustFailed { get; init; }
+
     public ClusterView View => view;
 
     public NodeSettings Settings => settings;
@@ -82,23 +85,12 @@ internal sealed class HealingSurvey(ClusterView view, NodeSettings settings, Out
             : null;
     }
 
-    /// <summary>Returns the reason why a reachable member must not take its votes back, or null.</summary>
-    public string? ObstacleToReturn(OutMember member)
-    {
-        var node = member.Node;
-
-        // It would take votes from working fallbacks.
-        if (evidence.ReportOf(node)?.Room == HealingReport.CannotWrite || view.Impaired.Contains(node))
-            return "it cannot store them";
-
-        // A member that has lost no vote gains no rows. Once a return has begun, only a full disk ends it, so that
-        // a close projection does not start and end it in turns.
-        if (evidence.ReportOf(node) is null || evidence.CountSubstituted(node) == 0) return null;
-        var hasRoom = member.IsReturning ? !Disks.IsFull(node) : Disks.HasRoomToReturn(node);
-        return hasRoom || !current.Obeys(HealingRule.ReturnNeedsRoom)
-            ? null
-            : $"it would use more than {DiskProjection.MaxDiskPercent}% of its disk";
-    }
+    /// <summary>Returns the reason why a member that is out must not take votes from working fallbacks.</summary>
+    public string? ObstacleToReturn(NodeId node) =>
+        CannotWrite(node) ? "it cannot store them"
+        : NeedsRoom(node) && !Disks.HasRoomToReturn(node)
+            ? $"it would use more than {DiskProjection.MaxDiskPercent}% of its disk"
+        : null;
 
     // A member that fails again while it is returning counts as out, because fallbacks may still have its votes.
     private static IEnumerable<NodeId> MembersInOf(ClusterView view, OutSet set) =>
@@ -122,17 +114,35 @@ internal sealed class HealingSurvey(ClusterView view, NodeSettings settings, Out
 
     // Groups follow the ring unconditionally once a member has left the set, so none may still have to move. The
     // member itself confirms that it has copied them.
-    private bool HasAllVotes(OutMember member) => member.IsReturning && view.IsFit(member.Node)
-        && MembersIn.TrueForAll(witness => evidence.ConfirmsReturn(witness, member.Node, current));
+    private bool HasAllVotes(OutMember member) => member.IsReturning && !IsUnfitForMost(member.Node, TimeSpan.Zero)
+        && MembersIn.Where(HasVeto).Append(member.Node)
+            .All(witness => evidence.ConfirmsReturn(witness, member.Node, current));
 
-    // A return is undone at once, because the groups that the member is copying have only their other voters.
     private OutSet StartAndUndoReturns(OutSet set) => set with
     {
         Members = [.. set.Members.Select(member => member with
         {
-            IsReturning = ObstacleToReturn(member) is null && (member.IsReturning || HasRecovered(member.Node)),
+            IsReturning = member.IsReturning
+                ? !HasFailedToReturn(member.Node)
+                : HasRecovered(member.Node) && ObstacleToReturn(member.Node) is null,
         })],
     };
+
+    // This does not wait for the delay, because the groups that the member is copying have only their other voters.
+    // One failed write is not enough, and nor is one witness: two surveying nodes would undo each other's work.
+    // Only a full disk counts, so that a close projection does not start and end a return in turns.
+    private bool HasFailedToReturn(NodeId node) => view.Impaired.Contains(node)
+        ? IsUnfitForMost(node, 2 * HealingTimes.FailureHold(settings))
+        : CannotWrite(node) || (NeedsRoom(node) && Disks.IsFull(node));
+
+    private bool IsUnfitForMost(NodeId node, TimeSpan duration) =>
+        2 * evidence.Witnesses(node, isFit: false, duration).Count > evidence.Respondents.Count();
+
+    private bool CannotWrite(NodeId node) => evidence.ReportOf(node)?.Room == HealingReport.CannotWrite;
+
+    // A member that has lost no vote gains no rows.
+    private bool NeedsRoom(NodeId node) => evidence.ReportOf(node) is not null && evidence.CountSubstituted(node) > 0
+        && current.Obeys(HealingRule.ReturnNeedsRoom);
 
     // A surveying node that is alone proves nothing. Other members that are out count, because all may be.
     private bool HasRecovered(NodeId node) => evidence.ReportOf(node) is not null
@@ -145,8 +155,10 @@ internal sealed class HealingSurvey(ClusterView view, NodeSettings settings, Out
             ? WithOut(set, due)
             : set;
 
-    // A single witness may have a bad connection of its own.
-    private bool IsDue(NodeId node) => evidence.Witnesses(node, isFit: false, settings.HealAfter) is [_, ..] witnesses
+    // A single witness may have a bad connection of its own. A flapping member that is working again may have
+    // recovered for good, so it goes out only at its next interruption.
+    private bool IsDue(NodeId node) => HasJustFailed(node)
+        && evidence.Witnesses(node, isFit: false, settings.HealAfter) is [_, ..] witnesses
         && (IsMajority(view, current, witnesses) || !current.Obeys(HealingRule.NeedMajority));
 
     // An unfit member may never respond, and no group moves to it anyway.

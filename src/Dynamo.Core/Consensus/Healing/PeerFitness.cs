@@ -9,9 +9,12 @@ namespace Dynamo.Core;
 /// </remarks>
 internal sealed class PeerFitness(NodeSettings settings)
 {
+    private const int MaxDoublings = 5;
+
     private readonly TimeSpan _returnTime = HealingTimes.ReturnTime(settings);
     private State _state = State.Probation;
-    private bool _isReachable, _isSick;
+    private bool _isReachable, _isSick, _isListed;
+    private int _failedReturns;
 
     // The current spell of fitness, and the sum of the interruptions since the last sustained one.
     private TimeSpan _spell, _unfitTime;
@@ -27,7 +30,12 @@ internal sealed class PeerFitness(NodeSettings settings)
     public TimeSpan Duration => !IsFit ? _unfitTime : _state == State.Steady ? _spell : TimeSpan.Zero;
 
     /// <summary>Whether a notice from the peer could end its sickness or its probation.</summary>
-    public bool AwaitsNotice => _isReachable && (_isSick || (_state != State.Steady && _spell >= _returnTime));
+    public bool AwaitsNotice => _isReachable && (_isSick || (_state != State.Steady && _spell >= SustainedSpell));
+
+    public bool HasJustFailed => _spell < HealingTimes.FailureHold(settings);
+
+    // Some faults show only once a node has votes, so it would otherwise return and fail for ever.
+    private TimeSpan SustainedSpell => _returnTime * (1 << Math.Min(_failedReturns, MaxDoublings));
 
     private bool CanVote => _isReachable && !_isSick;
 
@@ -35,6 +43,13 @@ internal sealed class PeerFitness(NodeSettings settings)
     {
         if (CanVote) _spell += step;
         else _unfitTime += step;
+    }
+
+    /// <summary>Notes whether the peer is in the out set.</summary>
+    public void OnListed(bool isListed)
+    {
+        _isListed = isListed;
+        if (!isListed) _failedReturns = 0;
     }
 
     /// <summary>Notes the peer's reachability. An isolated node does not hold a relapse against its peers.</summary>
@@ -53,7 +68,7 @@ internal sealed class PeerFitness(NodeSettings settings)
         // Only the peer knows that it is still the same process: a crash takes seconds to detect, or goes unnoticed.
         if (notice.FitFor >= _returnTime)
         {
-            if (_spell >= _returnTime) Forgive();
+            if (_spell >= SustainedSpell && notice.FitFor >= SustainedSpell) Forgive();
         }
         else if (_spell > notice.FitFor + (2 * settings.PingEvery))
         {
@@ -74,6 +89,7 @@ internal sealed class PeerFitness(NodeSettings settings)
     private void Interrupt(bool isBlameless)
     {
         _spell = TimeSpan.Zero;
+        if (_isListed && _state == State.Steady && !isBlameless) _failedReturns++;
         if (settings.IgnoredHealingRule == HealingRule.AddUpUnfitTime) _unfitTime = TimeSpan.Zero;
         if (_unfitTime >= _returnTime && !isBlameless) _state = State.Flapping;
         else if (_state == State.Steady) _state = State.Probation;

@@ -63,8 +63,7 @@ public sealed class SickNodeTests
         c.Flap(flapping, down, up: 1.5, times: 16);
 
         Assert.False(c.HasVote(flapping));
-        Assert.True(Assert.Single(c.Cluster.Observations.Where(seen => seen.Node == c.Nodes[1])
-            .Select(static seen => seen.Observation).OfType<Observation.MemberMarked>()).IsOut);
+        Assert.Equal([true], Marks(c));
         c.Store.Settle();
     }
 
@@ -90,9 +89,91 @@ public sealed class SickNodeTests
         c.Store.RunUntil(() => c.HasVote(owner));
 
         c.FailDisks(owner);
-        c.Run(After - 2);
+        c.Run(After - 1);
 
         Assert.False(c.HasVote(owner));
+    }
+
+    [Fact]
+    public void One_failed_write_does_not_undo_a_return()
+    {
+        var c = new HealingCluster();
+        var owner = c.Nodes[4];
+        c.KillAndWait(owner);
+        c.Cluster.Start(owner);
+        c.Store.RunUntil(() => c.HasVote(owner));
+
+        c.FailDisks(owner);
+        c.Run(0.1);
+        c.FailDisks();
+        c.Store.Settle();
+
+        Assert.Equal([true, false], Marks(c));
+    }
+
+    [Fact]
+    public void A_node_that_fails_only_with_rows_returns_less_and_less_often()
+    {
+        var c = new HealingCluster();
+        var owner = c.Nodes[4];
+        c.KillAndWait(owner);
+        c.Cluster.InterceptWrite = (node, changes) =>
+            node == owner && changes.OfType<StoreChange.PutRecord>().Any() ? new WriteResult("Quota exceeded.") : null;
+
+        c.Cluster.Start(owner);
+        c.Run(200);
+
+        Assert.InRange(Marks(c).Count(static isOut => !isOut), 2, 6);
+    }
+
+    // Each end of the link finds the other one flapping, so both survey the members.
+    [Fact]
+    public void A_flaky_link_does_not_undo_a_return()
+    {
+        var c = new HealingCluster(after: 120);
+        var owner = c.Nodes[1];
+        c.Cluster.Kill(owner);
+        c.Run(140);
+        c.Cluster.Start(owner);
+
+        for (var i = 0; i < 8; i++)
+        {
+            c.Run(10);
+            c.Cluster.Partition([c.Nodes[0]], [owner]);
+            c.Run(10);
+            c.Cluster.Heal();
+        }
+
+        Assert.Equal([true, false], Marks(c));
+        Assert.True(c.Cluster.Machine(c.Nodes[2]).View!.Out.IsEmpty);
+    }
+
+    [Fact]
+    public void A_node_that_works_again_stays_in_when_a_pause_expires()
+    {
+        var c = new HealingCluster(after: 120);
+        Assert.IsType<Stored>(c.Pause(155));
+        c.Flap(c.Nodes[4], down: 130, up: 5, times: 1);
+        c.Flap(c.Nodes[4], down: 6, up: 60, times: 1);
+
+        Assert.False(c.HasMarkedOut);
+    }
+
+    [Fact]
+    public void One_large_partition_among_empty_ones_does_not_block_a_return()
+    {
+        var c = new HealingCluster();
+        var owner = c.Store.Owners.Max();
+        c.Keys.ForEach(key => c.Store.Put(c.Nodes[0], null, key));
+        c.Store.Put(c.Nodes[0], new string('x', 100_000));
+        c.KillAndWait(owner);
+        c.ReportRoom(static _ => 200_000);
+
+        c.Cluster.Kill(owner, wipe: true);
+        c.Cluster.Start(owner);
+
+        c.Store.Settle();
+        Assert.True(c.HasVote(owner));
     }
 
     [Fact]
@@ -119,6 +200,13 @@ public sealed class SickNodeTests
         Assert.DoesNotContain(Sent(c), static message => message is FitnessNotice);
         Assert.False(c.HasMarkedOut);
     }
+
+    // Returns whether a member went out or came back in, for each change that a healthy node has seen.
+    private static List<bool> Marks(HealingCluster c) =>
+    [
+        .. c.Cluster.Observations.Where(seen => seen.Node == c.Nodes[2]).Select(static seen => seen.Observation)
+            .OfType<Observation.MemberMarked>().Select(static mark => mark.IsOut),
+    ];
 
     private static List<string?> Stalls(HealingCluster c) => [.. c.Cluster.Observations
         .Select(static seen => seen.Observation).OfType<Observation.StoreStalled>().Select(static stall => stall.Error)];
