@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Cluster.Tools.Client;
 using Akka.Dispatch.SysMsg;
 using Dynamo.Client;
+using Dynamo.Core;
 using Dynamo.Telemetry;
 
 namespace Dynamo.Actors;
@@ -19,17 +20,22 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
     private static readonly TimeSpan CheckEvery = TimeSpan.FromSeconds(1);
     private readonly NodeWiring _wiring;
     private readonly ClusterKeyFile _keys;
+    private readonly SenderWarnings _senders;
+    private bool _hasLoggedBucketDefaults;
 
     /// <param name="wiring">The services that the node's actors share.</param>
     /// <param name="actors">The source of <see cref="NodeWiring.Actors"/>, which this actor completes.</param>
     /// <param name="ready">Completed when the first cluster view has been published.</param>
-    /// <param name="opened">Completed when the node accepts clients, or has failed to create its actors.</param>
+    /// <param name="opened">Completed when the node accepts clients; fails if it cannot create its actors.</param>
     public DynamoRoot(
         NodeWiring wiring, TaskCompletionSource<NodeActors> actors, TaskCompletionSource ready,
         TaskCompletionSource opened)
     {
         _wiring = wiring;
         _keys = new ClusterKeyFile(wiring);
+        _senders = new SenderWarnings(wiring, Context.System);
+        wiring.Telemetry.Health.Register(
+            nameof(BucketDefaults), () => BucketDefaults.Check(wiring.Settings, wiring.View) is { } found ? [found] : []);
         RemoteCertificate.Report(Context.System, wiring.Telemetry);
         // The children survive a restart of this actor; see PreRestart.
         if (actors.Task.IsCompleted) return;
@@ -39,13 +45,16 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
         {
             wiring.Watches.Open();
             actors.SetResult(StartActors(wiring, ready));
+            Context.System.EventStream.Subscribe(Self, typeof(MessageDropped));
             OpenForClients(wiring);
+            opened.SetResult();
         }
-        finally
+        catch (Exception fault)
         {
             // If an actor could not be created, the others must not wait forever.
             actors.TrySetCanceled();
-            opened.SetResult();
+            opened.SetException(fault);
+            throw;
         }
     }
 
@@ -73,6 +82,8 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
             && !IsApplicationActor(error.LogSource))
             NodeFailure.Report(
                 Context.System, _wiring, $"{error.LogSource} has run out of memory. Give the process more memory.");
+        if (message is Akka.Event.Error logged) _senders.OnError(logged);
+        if (message is MessageDropped dropped) _senders.OnDropped(dropped);
         if (message is CertificateRead read)
             _wiring.LogReload(read.File, read.Fault, $"Akka.Remote loaded the certificate from {read.File}.");
         if (message is CertificateRead { Fault: "" }) RemoteCertificate.Report(Context.System, _wiring.Telemetry);
@@ -80,6 +91,10 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
         _wiring.Telemetry.Look();
         _wiring.Actors.Sync.Tell(CheckLink.Instance);
         _keys.Check();
+        if (_hasLoggedBucketDefaults
+            || BucketDefaults.Check(_wiring.Settings, _wiring.View) is not { NeedsAction: true } finding) return;
+        _hasLoggedBucketDefaults = true;
+        _wiring.Log(EventLevel.Warning, EventNames.SettingIgnored, "dynamo.node", finding.ToString());
     }
 
     // The children have stopped by now, so no replica can change a row any more.

@@ -101,8 +101,8 @@ public sealed partial class DynamoSystem
         var ready = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var opened = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         system.ActorOf(Props.Create(() => new DynamoRoot(wiring, actors, ready, opened)), DynamoRoot.Name);
-        await ready.Task.ConfigureAwait(false);
         await opened.Task.ConfigureAwait(false);
+        await ready.Task.ConfigureAwait(false);
         if (RequestThreads.Of(system, ClientProtocol.Dispatcher) is { } threads) store.AnswerThrough(threads.Lend);
         var node = new DynamoSystem(system, wiring);
         wiring.Log(
@@ -110,6 +110,22 @@ public sealed partial class DynamoSystem
             ("version", Build.Version), ("cluster", node.Founding.ClusterName), ("runtime", "akka"), ("storage", store.Name),
             ("partitions", node.Founding.PartitionCount), ("address", node.Address));
         return node;
+    }
+
+    /// <summary>Waits until each of the node's actors has been created.</summary>
+    /// <exception cref="NodeFailedException">One has failed.</exception>
+    internal async Task WhenActorsExist()
+    {
+        var all = _wiring.Actors;
+        IActorRef[] actors =
+        [
+            all.Peers, all.ReplicaRouter, all.Lister, all.Coordinator, all.Handoff, all.Sync, all.Consensus,
+            all.Rehoming, all.Reaper, all.ClusterJoin, all.RemoteCluster, all.Watch,
+        ];
+        foreach (var actor in actors)
+            if (await actor.Ask<ActorIdentity>(new Identify(null), Timeout.InfiniteTimeSpan).ConfigureAwait(false)
+                is { Subject: null })
+                throw new NodeFailedException($"The actor {actor.Path.Name} has failed to start.");
     }
 
     /// <summary>The progress of the restore from a backup; null if there is none.</summary>

@@ -51,8 +51,9 @@ public sealed class DynamoHttp : IAsyncDisposable
         if (options.Validate() is { } error) throw new HttpStartException(error.Message);
         var address = await Resolve(options).ConfigureAwait(false);
         var secrets = new Secrets(node, options, "The HTTP port");
+        var akka = new AkkaHandshakeWarning(options.Log);
         var server = new HttpServer(
-            address, options, secrets, static listen => listen.Use(RequestLineInterceptor.Intercept));
+            address, options, secrets, listen => listen.Use(next => RequestLineInterceptor.Intercept(next, akka)));
         var started = new DynamoHttp(server, new Dispatcher(node, options, secrets), secrets);
         try
         {

@@ -34,6 +34,7 @@ internal static class CheckReport
             ? DynamoRiak.PlaintextWarning(port, config.HttpCertificate is not null, config.RiakRequiresTls)
             : "",
         ["dynamodb_exposure"] = HostedNode.DynamoDbExposure(config),
+        ["setting_warnings"] = ArrayOf(config.Warnings, static warning => warning),
         ["access_key_warnings"] = ArrayOf(config.AccessKeyWarnings, static warning => warning),
         ["token_file_warnings"] = ArrayOf(config.TokenFileWarnings, static warning => warning.Message),
         ["certificates"] = ArrayOf(Certificates(config), static certificate => new JsonObject

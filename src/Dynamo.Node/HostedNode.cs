@@ -21,6 +21,7 @@ namespace Dynamo.Node;
 public sealed class HostedNode : IAsyncDisposable
 {
     private readonly NodeConfig _config;
+    private readonly Config _userHocon;
     private readonly Action<NodeEvent>? _log;
     private readonly TaskCompletionSource _stop = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly NodeStorage _storage;
@@ -53,6 +54,7 @@ public sealed class HostedNode : IAsyncDisposable
 
         // Disables Akka's loggers, because the caller's callback receives the events.
         _config = log is null ? config : config with { Hocon = ConfigurationFactory.ParseString("akka.loggers = []").WithFallback(config.Hocon) };
+        _userHocon = config.Hocon;
         _log = log;
         _storage = new NodeStorage(config);
         _shutdownDelay = new ShutdownDelay(config.HttpShutdownDelay, TimeProvider.System);
@@ -92,6 +94,15 @@ public sealed class HostedNode : IAsyncDisposable
     /// <exception cref="DynamoStartException">The node cannot start for another reason; see the message.</exception>
     public static Task<HostedNode> StartAsync(NodeConfig config, Action<NodeEvent>? log = null) =>
         StartAsync(config, log, reloads: false);
+
+    /// <summary>Checks the settings that only Akka can validate, without using the node's ports or data.</summary>
+    /// <exception cref="ConfigException">The node would not start.</exception>
+    internal static async Task Check(NodeConfig config)
+    {
+        await AkkaStartup.Check(config).ConfigureAwait(false);
+        using var storage = new NodeStorage(config);
+        await storage.CheckPlugins().ConfigureAwait(false);
+    }
 
     /// <summary>Reloads the configuration file of a node that was started with that ability.</summary>
     internal Task<ReloadResult> Reload() => _reloader!.Reload();
@@ -161,6 +172,8 @@ public sealed class HostedNode : IAsyncDisposable
         _backupJob = _storage.CreateBackupJob();
         Actors = await StartActors().ConfigureAwait(false);
         _storage.LogTo(logged => Actors.Say(logged));
+        foreach (var warning in _config.Warnings)
+            Actors.Say(new NodeEvent(EventLevel.Warning, EventNames.SettingIgnored, "dynamo.node", warning, ("node", Self)));
         var warmUp = new WarmUp(Actors, _backupJob, _config);
         var port = new NodePort(Actors, _backupJob) { WarmUp = warmUp, Shutdown = _shutdownDelay, TableMailbox = Mail };
         _warmUp = Task.Run(() => warmUp.Run(_stopping.Token));
@@ -290,7 +303,8 @@ public sealed class HostedNode : IAsyncDisposable
                 HoldsAt = Platform.Failpoints.OfProcess is { } points ? points.Holds : null,
             },
         };
-        var started = await DynamoSystem.StartAsync(_system, options, _storage.Engine, _restoreSource).ConfigureAwait(false);
+        var started = await AkkaStartup.Start(_system, _userHocon, options, _storage.Engine, _restoreSource)
+            .ConfigureAwait(false);
         if (_restoreSource is not null) _ = started.Restored.ContinueWith(_ => DiscardRestoreSource(), TaskScheduler.Default);
         return started;
     }

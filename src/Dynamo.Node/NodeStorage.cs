@@ -68,6 +68,24 @@ internal sealed class NodeStorage(NodeConfig config) : IDisposable
         await FormerJournal.MoveInto(storage.Folder, Engine).ConfigureAwait(false);
     }
 
+    /// <summary>Checks the Akka.Persistence settings if the node would use them.</summary>
+    /// <exception cref="ConfigException">They are invalid.</exception>
+    public async Task CheckPlugins()
+    {
+        if (Options is not { } storage || !config.Hocon.HasPath("akka")) return;
+        try
+        {
+            if (config.Persistence.IsSelected || PersistenceStartup.HoldsDataOf(storage.Folder))
+                await (RuntimeFeature.IsDynamicCodeSupported
+                    ? PersistenceCheck.Run(OptionsFor(storage))
+                    : throw NeedsManagedBuild()).ConfigureAwait(false);
+        }
+        catch (StorageOpenException fault)
+        {
+            throw new ConfigException([fault.Message]);
+        }
+    }
+
     /// <summary>Replaces the engine with an empty one.</summary>
     /// <exception cref="StorageOpenException">The directory or the engine's database cannot be used.</exception>
     public async Task Erase()
@@ -123,6 +141,8 @@ internal sealed class NodeStorage(NodeConfig config) : IDisposable
             Owner = $"{node} of cluster {cluster}",
             PersistenceId = config.Persistence.PersistenceId is { Length: > 0 } id ? id : $"dynamo-{cluster}-{node}",
             Hocon = config.Hocon,
+            OnPluginMapped = message =>
+                Log(new NodeEvent(EventLevel.Info, EventNames.PluginMapped, "dynamo.store", message, ("node", node))),
             SnapshotAfterBytes = config.Persistence.SnapshotAfterBytes,
         };
     }

@@ -41,11 +41,8 @@ async Task<int> Run(CommandLine command)
 {
     if (command is { Config: null, Assignments.Count: 0 }) return Fail(invalidConfig, CommandLine.FirstSteps);
     var config = NodeConfig.Load(command.Config, command.Assignments);
-    var (self, founding) = (config.Node.Self, config.Node.Founding);
-    if (command.Check)
-        return Print(command.Json
-            ? CheckReport.Of(config)
-            : $"The configuration is valid: {self}, cluster {founding.ClusterId}, {founding.Members.Length} initial member(s).");
+    var self = config.Node.Self;
+    if (command.Check) return await Check(config, command.Json);
     // Fail on a missing SQLite library before the data directory is touched.
     if (config.Storage is not null) SqliteLibrary.Load();
     using var traces = TraceExport.Start(config, Console.Out, Console.Error);
@@ -58,6 +55,20 @@ async Task<int> Run(CommandLine command)
     if (await Task.WhenAny(stop.Task, node.Ended) == node.Ended) await node.Ended;
     await node.Drain();
     return stop.Task.IsCompleted ? clean : Fail(failed, "The actor system terminated unexpectedly.");
+}
+
+static async Task<int> Check(NodeConfig config, bool json)
+{
+    // The check starts Akka's loggers, which write to standard output.
+    var output = Console.Out;
+    Console.SetOut(TextWriter.Null);
+    await HostedNode.Check(config);
+    if (json) return End(output, clean, CheckReport.Of(config));
+    foreach (var warning in config.Warnings) Console.Error.WriteLine($"Warning: {warning}");
+    var (self, founding) = (config.Node.Self, config.Node.Founding);
+    return End(
+        output, clean,
+        $"The configuration is valid: {self}, cluster {founding.ClusterId}, {founding.Members.Length} initial member(s).");
 }
 
 async Task Reload() => await (await started.Task).Reload();

@@ -17,6 +17,9 @@ internal sealed record PersistenceOptions
     /// <summary>The node's configuration, from which <c>akka.persistence</c> selects the plugins.</summary>
     public Config Hocon { get; init; } = Config.Empty;
 
+    /// <summary>Receives the log message of a <see cref="SqlitePluginMapping"/>.</summary>
+    public Action<string>? OnPluginMapped { get; init; }
+
     /// <summary>The minimum number of journal bytes between two snapshots.</summary>
     public long SnapshotAfterBytes { get; init; } = 16 << 20;
 

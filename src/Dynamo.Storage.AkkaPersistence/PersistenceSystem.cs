@@ -1,12 +1,10 @@
 using System.Data.Common;
 using System.Net.Sockets;
-using System.Text.Json;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Event;
 using Akka.Persistence;
-using Akka.Persistence.Sql;
 using Akka.Persistence.Sql.Config;
 using LinqToDB;
 using Microsoft.Data.Sqlite;
@@ -20,10 +18,7 @@ namespace Dynamo.Storage;
 /// </remarks>
 internal sealed class PersistenceSystem : IDisposable
 {
-    private const string SqlJournal = "akka.persistence.journal.sql";
-    private const string SqlSnapshots = "akka.persistence.snapshot-store.sql";
-    private const string JournalPlugin = "akka.persistence.journal.plugin";
-    private const string SnapshotPlugin = "akka.persistence.snapshot-store.plugin";
+    private const string StartFailure = "The Akka.Persistence plugins cannot be started";
 
     // Takes precedence over the node's configuration, whose other akka settings are meant for the node's own system.
     private const string Overrides = """
@@ -56,6 +51,9 @@ internal sealed class PersistenceSystem : IDisposable
     private readonly List<Action<Config>> _schemas = [];
     private readonly TimeSpan _timeout;
     private readonly StartupWatchdog _watchdog;
+    private readonly TaskCompletionSource<Exception> _pluginFailed =
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
+
     private volatile Exception? _lastError;
     private volatile bool _isStarting = true;
 
@@ -71,7 +69,7 @@ internal sealed class PersistenceSystem : IDisposable
             var config = Configure(options, connections);
             System = ActorSystem.Create(
                 "dynamo-store", ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(config), connections));
-            Action<Exception> remember = cause => _lastError = cause;
+            Action<Exception> remember = OnError;
             System.EventStream.Subscribe(
                 System.ActorOf(Props.Create(() => new ErrorListener(remember))), typeof(LogEvent));
             var persistence = Persistence.Instance.Apply(System);
@@ -81,7 +79,7 @@ internal sealed class PersistenceSystem : IDisposable
         {
             Dispose();
             if (fault is JournalException) throw;
-            throw JournalException.Of("The Akka.Persistence plugins cannot be started", fault);
+            throw JournalException.Of(StartFailure, fault);
         }
     }
 
@@ -146,7 +144,10 @@ internal sealed class PersistenceSystem : IDisposable
     {
         try
         {
-            return await (_isStarting ? _watchdog.WaitFor(response) : response.WaitAsync(_timeout)).ConfigureAwait(false);
+            if (!_isStarting) return await response.WaitAsync(_timeout).ConfigureAwait(false);
+            return await _watchdog.WaitFor(Task.WhenAny(response, _pluginFailed.Task)).ConfigureAwait(false) == response
+                ? await response.ConfigureAwait(false)
+                : throw JournalException.Of(StartFailure, await _pluginFailed.Task.ConfigureAwait(false));
         }
         catch (TimeoutException timeout)
         {
@@ -204,69 +205,45 @@ internal sealed class PersistenceSystem : IDisposable
         foreach (var file in _files) file.Dispose();
     }
 
-    private Config Configure(PersistenceOptions options, MultiDataOptionsSetup connections)
+    private void OnError(Exception cause)
     {
-        var user = options.Hocon;
-        var journal = user.GetString(JournalPlugin, SqlJournal);
-        var snapshots = user.GetString(SnapshotPlugin, SqlSnapshots);
-        if (journal != SqlJournal && !user.HasPath(SnapshotPlugin))
-            throw new JournalException($"{JournalPlugin} is {journal}, so {SnapshotPlugin} must be set as well.");
-        foreach (var plugin in (string[])[journal, snapshots])
-        {
-            if (plugin is "" or "akka.persistence.no-snapshot-store"
-                || plugin.EndsWith(".inmem", StringComparison.Ordinal))
-                throw new JournalException(
-                    $"The plugin \"{plugin}\" does not persist anything. Choose another, or use the memory engine.");
-        }
+        _lastError = cause;
 
-        var config = ConfigurationFactory.ParseString(Overrides);
-        var journalDatabase = DatabaseOf(user, SqlJournal);
-        if (journal == SqlJournal) Connect(SqlJournal, journalDatabase, SqliteFile.JournalName);
-        if (snapshots == SqlSnapshots)
-            Connect(SqlSnapshots, DatabaseOf(user, SqlSnapshots) ?? journalDatabase, SqliteFile.SnapshotsName);
-
-        using var defaults =
-            new StreamReader(typeof(PersistenceSystem).Assembly.GetManifestResourceStream("persistence.conf")!);
-        return config.WithFallback(user).WithFallback(ConfigurationFactory.ParseString(defaults.ReadToEnd()))
-            .WithFallback(SqlPersistence.DefaultConfiguration).WithFallback(Persistence.DefaultConfig());
-
-        void Connect(string plugin, (string Provider, string Connection)? database, string defaultFile)
-        {
-            var (provider, connection) =
-                database ?? (SqliteFile.Provider, SqliteFile.ConnectionTo(options.Folder, defaultFile));
-            var dataOptions = new DataOptions().UseConnectionString(provider, connection);
-            if (provider.StartsWith("SQLite", StringComparison.OrdinalIgnoreCase))
-            {
-                _files.Add(new SqliteFile(connection, options.Storage));
-                dataOptions = _files[^1].DataOptions;
-                connections.AddDataOptions(plugin, dataOptions);
-            }
-
-            if (user.GetBoolean($"{plugin}.auto-initialize", true) && SqlSchema.Of(provider, dataOptions) is { } schema)
-            {
-                Action<Config> ensure = plugin == SqlJournal ? schema.EnsureJournal : schema.EnsureSnapshots;
-                _schemas.Add(root => ensure(root.GetConfig(plugin)));
-                config = config.WithFallback(Setting($"{plugin}.auto-initialize", "false"));
-            }
-
-            config = config.WithFallback(Setting($"{plugin}.provider-name", provider))
-                .WithFallback(Setting($"{plugin}.connection-string", connection));
-        }
+        // Akka stops an actor whose constructor fails, so no response will come.
+        if (cause is ActorInitializationException) _pluginFailed.TrySetResult(cause);
     }
 
-    private static (string Provider, string Connection)? DatabaseOf(Config user, string plugin) =>
-        (user.GetString($"{plugin}.provider-name", "") ?? "",
-            user.GetString($"{plugin}.connection-string", "") ?? "") switch
+    private Config Configure(PersistenceOptions options, MultiDataOptionsSetup connections)
+    {
+        var config = ConfigurationFactory.ParseString(Overrides);
+        List<string> mappedFiles = [];
+        foreach (var plugin in PersistencePlugin.Select(options).Where(static plugin => plugin.IsSql))
         {
-            ("", "") => null,
-            ("", _) or (_, "") => throw new JournalException(
-                $"{plugin}.provider-name and {plugin}.connection-string must be set together."),
-            var both => both,
-        };
+            var dataOptions = new DataOptions().UseConnectionString(plugin.Provider, plugin.Connection);
+            if (plugin.IsSqlite)
+            {
+                var file = new SqliteFile(plugin.Connection, options.Storage);
+                _files.Add(file);
+                dataOptions = file.DataOptions;
+                connections.AddDataOptions(plugin.Id, dataOptions);
+                if (plugin.IsMapped) mappedFiles.Add(file.Path);
+            }
 
-    // A JSON string is a valid HOCON string.
-    private static Config Setting(string path, string value) =>
-        ConfigurationFactory.ParseString($"{path} = \"{JsonEncodedText.Encode(value)}\"");
+            if (plugin.MayCreateTables(options.Hocon) && SqlSchema.Of(plugin.Provider, dataOptions) is { } schema)
+            {
+                Action<Config> ensure =
+                    plugin.Kind == PersistencePlugin.Journal ? schema.EnsureJournal : schema.EnsureSnapshots;
+                _schemas.Add(root => ensure(root.GetConfig(plugin.Id)));
+                config = config.WithFallback(ConfigurationFactory.ParseString($"{plugin.Id}.auto-initialize = false"));
+            }
+
+            config = config.WithFallback(plugin.ToConfig());
+        }
+
+        mappedFiles.ForEach(SqlitePluginMapping.RejectForeignTables);
+        if (mappedFiles.Count > 0) options.OnPluginMapped?.Invoke(SqlitePluginMapping.Describe(mappedFiles));
+        return PersistencePlugin.WithDefaults(config.WithFallback(options.Hocon));
+    }
 
     private sealed class ErrorListener(Action<Exception> remember) : UntypedActor
     {

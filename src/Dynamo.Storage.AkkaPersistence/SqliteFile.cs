@@ -23,15 +23,7 @@ internal sealed class SqliteFile : IDisposable
     /// <exception cref="JournalException">The connection string does not name a usable file.</exception>
     public SqliteFile(string connectionString, SqliteOptions options)
     {
-        var parsed = new SqliteConnectionStringBuilder(connectionString);
-        if (parsed.Mode == SqliteOpenMode.Memory || parsed.DataSource is "" or ":memory:"
-            || parsed.DataSource.StartsWith("file:", StringComparison.OrdinalIgnoreCase))
-            throw new JournalException($"The SQLite data source \"{parsed.DataSource}\" must be the path of a file.");
-        Path = System.IO.Path.GetFullPath(parsed.DataSource);
-        if (IsInDataDirectory(SqliteEngine.FileName) || IsInDataDirectory(FormerJournal.FileName))
-            throw new JournalException(
-                $"The node reserves the file {Path}. Choose another name in the connection string.");
-
+        Path = PathIn(connectionString, options);
         PrivateFiles.TryCreateEmpty(Path);
         // An import deletes its source, so a power failure must not remove this file's name.
         DiskSync.ParentOf(Path);
@@ -50,9 +42,6 @@ internal sealed class SqliteFile : IDisposable
                 Configure(connection);
                 return Task.CompletedTask;
             });
-
-        bool IsInDataDirectory(string name) => string.Equals(
-            Path, PathOf(options.Folder, name), StringComparison.OrdinalIgnoreCase);
     }
 
     /// <summary>The absolute path of the file.</summary>
@@ -60,6 +49,30 @@ internal sealed class SqliteFile : IDisposable
 
     /// <summary>The connection options for the plugin.</summary>
     public DataOptions DataOptions { get; }
+
+    /// <summary>Returns the absolute path of the file that a connection string names.</summary>
+    /// <exception cref="JournalException">It does not name a usable file.</exception>
+    public static string PathIn(string connectionString, SqliteOptions options)
+    {
+        var parsed = new SqliteConnectionStringBuilder(connectionString);
+        if (parsed.Mode == SqliteOpenMode.Memory || parsed.DataSource is "" or ":memory:"
+            || parsed.DataSource.StartsWith("file:", StringComparison.OrdinalIgnoreCase))
+            throw new JournalException($"The SQLite data source \"{parsed.DataSource}\" must be the path of a file.");
+        var path = System.IO.Path.GetFullPath(parsed.DataSource);
+        if (IsInDataDirectory(SqliteEngine.FileName) || IsInDataDirectory(FormerJournal.FileName))
+            throw new JournalException(
+                $"The node reserves the file {path}. Choose another name in the connection string.");
+
+        // The node creates its data directory, and any parents.
+        var directory = System.IO.Path.GetDirectoryName(path) ?? path;
+        var created = PathOf(options.Folder, "x").StartsWith(
+            directory + System.IO.Path.DirectorySeparatorChar, StringComparison.Ordinal);
+        return created || Directory.Exists(directory) ? path
+            : throw new JournalException($"The directory of the SQLite file {path} does not exist.");
+
+        bool IsInDataDirectory(string name) => string.Equals(
+            path, PathOf(options.Folder, name), StringComparison.OrdinalIgnoreCase);
+    }
 
     /// <summary>Returns the connection string of a file in the data directory.</summary>
     public static string ConnectionTo(string folder, string name) =>

@@ -73,6 +73,12 @@ public static class EventNames
     public const string SecretRefused = "secret_refused";
     public const string ConfigReloaded = "config_reloaded";
     public const string ConfigRejected = "config_rejected";
+    /// <summary>A setting is misplaced, overridden or unused.</summary>
+    public const string SettingIgnored = "setting_ignored";
+    /// <summary>The settings of Akka.Persistence.Sqlite are applied to its successor.</summary>
+    public const string PluginMapped = "plugin_mapped";
+    /// <summary>Another actor system has used a wrong address, path, port or message format.</summary>
+    public const string SenderMistake = "sender_mistake";
     public const string TokenFileWarning = "token_file_warning";
     public const string RehearsalFailed = "rehearsal_failed";
     public const string ManagedFallback = "managed_fallback";

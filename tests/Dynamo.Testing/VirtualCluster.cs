@@ -61,6 +61,9 @@ public sealed partial class VirtualCluster
     /// <summary>Per-node values of <see cref="NodeSettings.Contacts"/>, applied at the next start.</summary>
     public Dictionary<NodeId, NodeId[]> Contacts { get; } = [];
 
+    /// <summary>The bucket defaults in each node's settings, from its next start.</summary>
+    public Dictionary<NodeId, BucketProperties> InitialBuckets { get; } = [];
+
     /// <summary>Returns the store through which a node reads, from its next start.</summary>
     public Func<NodeId, INodeStore, INodeStore> WrapStore { get; set; } = static (_, store) => store;
 
@@ -225,6 +228,7 @@ public sealed partial class VirtualCluster
         {
             UnsyncedSetting = UnsyncedSettings.GetValueOrDefault(self),
             Contacts = Contacts.GetValueOrDefault(self),
+            InitialBuckets = InitialBuckets.GetValueOrDefault(self),
         };
         var store = WrapStore(self, node.Store);
         node.Machine = new DynamoNode(self, Founding, Contexts, store, settings, _random.Next(), backup)

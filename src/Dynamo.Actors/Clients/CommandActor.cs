@@ -31,6 +31,8 @@ internal sealed class CommandActor(NodeWiring wiring) : UntypedActor
                 if (ReferenceEquals(done.Owner, this)) StartNext(done);
                 break;
             default:
+                var type = message.GetType().Name;
+                Context.System.EventStream.Publish(new MessageDropped(DropReason.NotACommand, type));
                 Unhandled(message);
                 break;
         }

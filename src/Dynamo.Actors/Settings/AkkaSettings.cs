@@ -94,9 +94,22 @@ public sealed record AkkaSettings
         }
         catch (Exception fault)
         {
-            // Twice: the base of an AggregateException may be a TargetInvocationException that wraps the cause.
-            throw new ConfigException([$"The akka section is invalid: {fault.GetBaseException().GetBaseException().Message}"]);
+            throw Invalid(fault, user);
         }
+    }
+
+    /// <summary>Returns the error for an exception that the user's <c>akka</c> section has caused.</summary>
+    internal static ConfigException Invalid(Exception fault, Config? user)
+    {
+        // Twice: the base of an AggregateException may be a TargetInvocationException that wraps the cause.
+        var cause = fault.GetBaseException().GetBaseException().Message.ReplaceLineEndings(" ").TrimEnd('.', ' ');
+
+        // Akka's messages often quote the value without naming its setting.
+        var keys = (user?.GetValue("akka") is { } akka ? HoconTree.Leaves("akka", akka) : [])
+            .Where(leaf => leaf.Value.IsString() && leaf.Value.GetString() is { Length: > 3 } text
+                && cause.Contains(text, StringComparison.Ordinal) && !cause.Contains(leaf.Path, StringComparison.Ordinal))
+            .Select(static leaf => leaf.Path).Take(3).ToList();
+        return new([$"The akka section is invalid: {cause}.{(keys is [] ? "" : $" Check {string.Join(", ", keys)}.")}"]);
     }
 
     // The paths of an application in this actor system are added to the node's own and do not replace them.
@@ -151,7 +164,8 @@ public sealed record AkkaSettings
             """;
     }
 
-    private string Mandatory()
+    /// <summary>Returns the HOCON that overrides the user's.</summary>
+    internal string Mandatory()
     {
         var tls = TlsCertificate.Length == 0
             ? ""

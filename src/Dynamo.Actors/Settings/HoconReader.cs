@@ -15,6 +15,9 @@ internal sealed partial class HoconReader(List<string> errors)
     /// <summary>The maximum number of errors reported. Computing each one's line number scans the source.</summary>
     public const int MaxErrors = 50;
 
+    /// <summary>The name of the source that has the defaults.</summary>
+    public const string ReferenceName = "reference.conf";
+
     private const int MaxIncludeDepth = 16;
     private readonly HoconObject _root = new();
     private readonly Stack<string> _includeStack = new();
@@ -32,7 +35,7 @@ internal sealed partial class HoconReader(List<string> errors)
     /// <summary>Merges a node's defaults, file and command-line settings; null if there were errors.</summary>
     public Config? ReadAll(string? file, IEnumerable<string> assignments)
     {
-        Add(new HoconSource("reference.conf", NodeConfig.Reference));
+        Add(new HoconSource(ReferenceName, NodeConfig.Reference));
         if (file is not null) AddFile(file);
         foreach (var assignment in assignments) AddAssignment(assignment);
         return ToConfig();

@@ -64,6 +64,9 @@ public sealed record NodeConfig
     /// <summary>Warnings about access keys whose limits to tables have no effect.</summary>
     internal IEnumerable<string> AccessKeyWarnings => AccessKeySetting.Warnings(DynamoDbAccessKeys, HasToken);
 
+    /// <summary>Warnings about settings that are misplaced, overridden or unused.</summary>
+    internal ImmutableArray<string> Warnings { get; init; } = [];
+
     /// <summary>Warnings about the content of the token files.</summary>
     internal ImmutableArray<TokenFileWarning> TokenFileWarnings { get; init; } = [];
 
@@ -140,10 +143,15 @@ public sealed record NodeConfig
         var hocon = new HoconReader(errors);
         var config = hocon.ReadAll(file, assignments) ?? throw new ConfigException(errors);
         var reader = new SettingsReader(config, errors) { UnsetFields = hocon.UnsetFields, PipedTokens = pipedTokens };
-        reader.CheckKeys("dynamo", ConfigurationFactory.ParseString(Reference));
+        var reference = ConfigurationFactory.ParseString(Reference);
+        reader.CheckKeys("dynamo", reference);
+        IgnoredSettings.CheckMisplaced(reader, reference);
+        string[] misplaced = [.. reader.Warnings];
         var read = Read(reader, config, errors);
         reader.LocateErrors();
-        if (errors.Count > 0) throw new ConfigException(errors);
+
+        // A misplaced setting is the likely reason why a required one is missing.
+        if (errors.Count > 0) throw new ConfigException([.. errors, .. misplaced]);
         return file is null || hocon.HasReadPipe ? read!
             : read! with { LoadAgain = () => Load(file, assignments, pipedTokens) };
     }
@@ -183,8 +191,9 @@ public sealed record NodeConfig
     {
         var name = reader.Required("dynamo.node.name");
         var before = errors.Count;
+        var endpoint = AkkaEndpoint.Read(reader);
         List<MemberSetting> members = [.. reader.Entries("dynamo.cluster.members")
-            .Select(entry => MemberSetting.Read(entry, errors)).OfType<MemberSetting>()];
+            .Select(entry => MemberSetting.Read(entry, name, endpoint, errors)).OfType<MemberSetting>()];
         var address = reader.Text("dynamo.node.address");
         var self = members.Find(m => m.Member.Node.Name == name);
         if (self is not null && address.Length > 0)
@@ -195,12 +204,15 @@ public sealed record NodeConfig
         if (isListValid && members.Count == 0)
             errors.Add(
                 "dynamo.cluster.members is empty; it must list the initial members, such as [\"node1@127.0.0.1:9001\"].");
+        else if (isListValid && self is null && name.Length > 0 && endpoint is { Host: not "", Port: not "" })
+            self = MemberSetting.OfJoining(name, endpoint, errors);
         else if (isListValid && self is null && name.Length > 0)
             errors.Add(
                 $"dynamo.node.name is \"{name}\", which is not in dynamo.cluster.members; a node that joins later "
                 + "needs dynamo.node.address.");
         List<MemberSetting> contacts = [.. reader.Entries("dynamo.node.contacts")
-            .Select(entry => MemberSetting.Read(entry, errors, "dynamo.node.contacts")).OfType<MemberSetting>()];
+            .Select(entry => MemberSetting.Read(entry, name, endpoint, errors, "dynamo.node.contacts"))
+            .OfType<MemberSetting>()];
         var partitions = reader.Number("dynamo.cluster.partitions", PartitionId.MinCount, PartitionId.MaxCount);
         var target = reader.Number("dynamo.cluster.target-n-val", 1, BucketProperties.MaxNVal);
         var founding = ReadBootstrapConfiguration(reader, (int)partitions, (int)target, members, errors);
@@ -211,9 +223,10 @@ public sealed record NodeConfig
         {
             EncryptionKeyFile = EncryptionSetting.Read(reader, engine, errors),
         };
-        var akka = ReadAkka(reader, self, errors);
+        var akka = ReadAkka(reader, self, endpoint, errors);
         var settings = ReadSettings(reader, errors) with
         {
+            InitialBuckets = BucketSetting.Read(reader, target, errors),
             UnsyncedSetting = memory ? "dynamo.storage.engine = memory"
                 : !persistence.IsSelected && storage.Sync != SyncMode.Full ? "dynamo.storage.sync = process" : null,
         };
@@ -246,6 +259,7 @@ public sealed record NodeConfig
         var (keys, keyFile) = ReadKeys(reader, errors);
         var link = LinkSetting.Read(reader, errors);
         if (founding is null || akka is null) return null;
+        IgnoredSettings.CheckAkka(reader, akka, persistence.IsSelected);
         return new NodeConfig
         {
             Node = new DynamoActorOptions
@@ -277,6 +291,7 @@ public sealed record NodeConfig
             DynamoDbAccessKeys = [.. accessKeys],
             DynamoDbCorsOrigins = corsOrigins,
             TriggerTargets = triggerTargets,
+            Warnings = [.. reader.Warnings],
             TokenFileWarnings = [.. reader.TokenFileWarnings],
             HttpToken = token,
             HttpTokenFile = tokenFile,
@@ -342,8 +357,16 @@ public sealed record NodeConfig
         };
     }
 
-    private static AkkaSettings? ReadAkka(SettingsReader reader, MemberSetting? self, List<string> errors)
+    private static AkkaSettings? ReadAkka(
+        SettingsReader reader, MemberSetting? self, AkkaEndpoint endpoint, List<string> errors)
     {
+        const string providerKey = "akka.actor.provider";
+        if (reader.Peek(providerKey) is var provider && provider.Split(',')[0].Trim()
+            is "local" or "remote" or "Akka.Actor.LocalActorRefProvider" or "Akka.Remote.RemoteActorRefProvider")
+            reader.AddError(
+                providerKey,
+                $"{providerKey} is \"{provider}\", but a node needs Akka.Cluster, which includes Akka.Remote. "
+                + "Set it to cluster, or remove it.");
         var host = reader.Text("dynamo.remote.host");
         var port = (int)reader.Number("dynamo.remote.port", 0, 65535);
         var bindHost = reader.Text("dynamo.remote.bind-host");
@@ -357,7 +380,7 @@ public sealed record NodeConfig
             Self = self.Member.Node,
             Host = host.Length > 0 ? host : self.Endpoint.Host,
             Port = port > 0 ? port : self.Endpoint.Port,
-            BindHost = bindHost,
+            BindHost = bindHost.Length == 0 && self.UsesAkka ? endpoint.BindHost : bindHost,
             TlsCertificate = certificate,
             TlsPassword = reader.Secret("dynamo.remote.tls.password"),
             TlsKeyFile = keyFile,

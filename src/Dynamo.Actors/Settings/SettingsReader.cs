@@ -19,6 +19,9 @@ internal sealed partial class SettingsReader(Config config, List<string> errors)
     /// <summary>Warnings about the token files that were read.</summary>
     public List<TokenFileWarning> TokenFileWarnings { get; } = [];
 
+    /// <summary>Warnings about settings that do not have the effect that the user would expect.</summary>
+    public List<string> Warnings { get; } = [];
+
     /// <inheritdoc cref="HoconReader.UnsetFields"/>
     public Dictionary<HoconObject, HashSet<string>> UnsetFields { get; init; } = [];
 
@@ -27,6 +30,21 @@ internal sealed partial class SettingsReader(Config config, List<string> errors)
     {
         var text = RawText(key).Trim();
         return text is ['"', .., '"'] or ['\'', .., '\''] && text.Length > 1 ? text[1..^1].Trim() : text;
+    }
+
+    /// <summary>Reads a string without validating it; "" if the setting is missing or is not a string.</summary>
+    public string Peek(string key) => Find(key)?.Values is [HoconLiteral text and not HoconNull] ? text.Value.Trim() : "";
+
+    /// <summary>Returns whether a file or the command line assigns a setting.</summary>
+    public bool IsSet(string key) => Find(key) is Setting { Source: not { IsFile: false, Name: HoconReader.ReferenceName } };
+
+    /// <summary>Adds a warning, with the location of its setting.</summary>
+    public void Warn(string key, string message)
+    {
+        if (Warnings.Count >= HoconReader.MaxErrors) return;
+        Warnings.Add(Find(key) is Setting { Source: { IsFile: true } source } setting
+            ? source.FormatError(setting.At, message, showsLine: false)
+            : message);
     }
 
     /// <summary>Reads a string verbatim, except for trailing line breaks.</summary>
@@ -182,7 +200,8 @@ internal sealed partial class SettingsReader(Config config, List<string> errors)
     [GeneratedRegex(@"dynamo(\.[a-z0-9-]+)+")]
     private static partial Regex SettingName();
 
-    private HoconValue? Find(string key) => key.Split('.').Aggregate(
+    /// <summary>Returns a setting or a section, or null.</summary>
+    public HoconValue? Find(string key) => key.Split('.').Aggregate(
         (HoconValue?)config.Root, static (value, name) => value?.GetObject()?.Items.GetValueOrDefault(name));
 
     // The line itself is not shown, because a misspelled field can hold a secret.
@@ -218,8 +237,8 @@ internal sealed partial class SettingsReader(Config config, List<string> errors)
         }
     }
 
-    // A section that is not an object has already been reported, so its settings are not reported as well.
-    private void AddError(string key, string message)
+    /// <summary>Adds an error, unless the setting's section has already been reported as not being an object.</summary>
+    public void AddError(string key, string message)
     {
         if (!IsInInvalidSection(key)) AddErrorAt(config.GetValue(key), message);
     }
@@ -247,7 +266,9 @@ internal sealed partial class SettingsReader(Config config, List<string> errors)
         foreach (var (name, value) in actual.GetObject().Items)
         {
             if (names.TryGetValue(name, out var expected)) CheckKeys($"{path}.{name}", value, expected);
-            else AddErrorAt(value, $"{path}.{name} is not a setting; 'dynamo doctor --reference' lists all settings.");
+            else AddErrorAt(value, BucketSetting.AdviceFor(name) is { } advice
+                ? $"{path}.{name} is not a setting. {advice}"
+                : $"{path}.{name} is not a setting; 'dynamo doctor --reference' lists all settings.");
         }
     }
 

@@ -102,11 +102,14 @@ internal static class DoctorCommand
         if (code == 0 && JsonNode.Parse(text) is JsonObject nodeConfig)
         {
             findings.Add(Finding.Ok("configuration", $"{config} is valid: {nodeConfig["node"]} of cluster {nodeConfig["cluster"]}."));
+            findings.AddRange((nodeConfig["setting_warnings"] as JsonArray ?? [])
+                .Select(static warning => Finding.Warn("configuration", $"{warning}", "")));
             return nodeConfig;
         }
 
-        foreach (var line in error.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
-            findings.Add(Finding.Fail("configuration", line, "Fix the setting; see 'dynamo doctor --reference'."));
+        // The indented lines of an error quote the file.
+        foreach (var line in error.Split('\n').Where(static line => line is [var first, ..] && !char.IsWhiteSpace(first)))
+            findings.Add(Finding.Fail("configuration", line.TrimEnd(), "Fix the setting; see 'dynamo doctor --reference'."));
         if (findings.Count == 0) findings.Add(Finding.Fail("configuration", $"{node} exited with code {code} and no error message.", "Run it manually to find the cause."));
         return null;
     }

@@ -21,6 +21,9 @@ public sealed record NodeSettings
     /// <summary>The table layer's decoder of items. Without it, a voter leaves their ranking to the coordinator.</summary>
     internal VectorReader? VectorReader { get; init; }
 
+    /// <summary>The properties of a new cluster's default bucket type; null for the standard ones.</summary>
+    internal BucketProperties? InitialBuckets { get; init; }
+
     /// <summary>The most terms of a vector index that are read from the store at once.</summary>
     internal int VectorPageRows { get; init; } = 2048;
 

@@ -325,6 +325,10 @@ public sealed class Gossip
     //   all other initial members are new too, or unresponsive               '+' is a space, timestamp 1
     //   a peer gossips but ignores the query, or the store has records       '+' is literal, timestamp 2, which wins
     //   an administrator sets it                                             a later timestamp
+    //
+    // A node that chooses the settings of a new cluster also stores its configured bucket defaults. It first waits for
+    // a majority of the initial members to be new, so that an isolated node that has lost its disk cannot change the
+    // n_val of an existing cluster. If two nodes store defaults at once, the one with the higher name wins.
 
     private const ulong NewClusterStamp = 1, ExistingClusterStamp = 2;
     private const ulong QueryMarker = 1, ResponseMarker = 0;
@@ -407,8 +411,18 @@ public sealed class Gossip
             return AdoptSettings(ExistingClusterStamp, PlusInKeys.Literal, effects);
         var mustWait = _round <= RoundsUntilAbsent
             || _legacyCandidates.Values.Any(seen => _round - seen.Last <= RoundsUntilLegacy);
-        return IsInitialMember && (!mustWait || _peers.All(_newPeers.Contains))
-            && AdoptSettings(NewClusterStamp, PlusInKeys.Blank, effects);
+        if (!IsInitialMember || (mustWait && !_peers.All(_newPeers.Contains))) return false;
+        var members = _founding.Members;
+
+        // The only initial member has contacts once its cluster has grown.
+        if (_settings.InitialBuckets is { } defaults && (members.Length > 1 || _settings.Contacts is null or []))
+        {
+            if (members.Count(m => m.Node == _self || _newPeers.Contains(m.Node)) <= members.Length / 2) return false;
+            if (!Properties.ContainsKey(BucketDefaults.Entry))
+                Put(BucketDefaults.Entry, new(BucketDefaults.InitialStamp, _self, defaults.WithNumericOne()));
+        }
+
+        return AdoptSettings(NewClusterStamp, PlusInKeys.Blank, effects);
     }
 
     private bool AdoptSettings(ulong stamp, PlusInKeys plus, Effects effects)

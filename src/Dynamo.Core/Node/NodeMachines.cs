@@ -38,7 +38,9 @@ internal sealed class NodeMachines(
     public ClusterViewManager CreateViewManager(INodeStore? backup)
     {
         store.SetPartitionCount(founding.PartitionCount);
-        var manager = new ClusterViewManager(self, founding, store, settings, entropy);
+        // A restored cluster is not new: its bucket properties come from the backup.
+        var ringSettings = backup is null ? settings : settings with { InitialBuckets = null };
+        var manager = new ClusterViewManager(self, founding, store, ringSettings, entropy);
         if (backup is not null) manager.Membership.AwaitRestore(backup);
         return manager;
     }

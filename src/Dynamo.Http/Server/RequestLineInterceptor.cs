@@ -14,7 +14,7 @@ namespace Dynamo.Http;
 /// the real target is saved here and overwritten with a placeholder. Only request lines are modified: body bytes are
 /// counted, and the line after an unfinished chunked body is left alone.
 /// </remarks>
-internal sealed class RequestLineInterceptor
+internal sealed class RequestLineInterceptor(AkkaHandshakeWarning akka)
 {
     private bool _isLineNext = true;
     private long _bodyLeft;
@@ -26,9 +26,9 @@ internal sealed class RequestLineInterceptor
     public bool IsServing { get; private set; }
 
     /// <summary>Connection middleware that installs an instance as a connection feature.</summary>
-    public static ConnectionDelegate Intercept(ConnectionDelegate next) => connection =>
+    public static ConnectionDelegate Intercept(ConnectionDelegate next, AkkaHandshakeWarning akka) => connection =>
     {
-        var lines = new RequestLineInterceptor();
+        var lines = new RequestLineInterceptor(akka);
         var (input, output) = (connection.Transport.Input, connection.Transport.Output);
         connection.Transport = new Pipes(new InspectingReader(input, lines), new RejectionBodyWriter(output, lines));
         connection.Features.Set(lines);
@@ -63,6 +63,7 @@ internal sealed class RequestLineInterceptor
     public void Inspect(in ReadOnlySequence<byte> input)
     {
         if (IsServing || !_isLineNext || _bodyLeft > 0) return;
+        akka.Inspect(input);
         var reader = new SequenceReader<byte>(input);
         reader.AdvancePastAny((byte)'\r', (byte)'\n');
         if (!reader.TryReadTo(out ReadOnlySequence<byte> line, (byte)'\n')) return;

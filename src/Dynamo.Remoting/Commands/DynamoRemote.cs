@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Akka.Cluster.Tools.Client;
 using Akka.Cluster.Tools.PublishSubscribe;
 using Akka.Configuration;
@@ -8,7 +9,7 @@ namespace Dynamo.Client;
 /// <remarks>
 /// <code>
 /// var system = ActorSystem.Create("shop", config.WithFallback(DynamoRemote.DefaultConfig()));
-/// var node = system.ActorSelection("akka.tcp://dynamo@127.0.0.1:18098" + DynamoRemote.Path);
+/// var node = await DynamoRemote.ResolveAsync(system, "127.0.0.1:18098", timeout);
 /// var reply = await node.Ask&lt;DynamoReply&gt;(new Get("carts", "alice"), timeout);
 /// </code>
 /// The node must run version 0.4.0 or later, and must be able to connect to the sender's Akka.Remote address.
@@ -34,4 +35,24 @@ public static class DynamoRemote
         ConfigurationFactory.ParseString(SenderSettings + "\n" + CommandSerializer.Hocon)
             .WithFallback(ClusterClientReceptionist.DefaultConfig())
             .WithFallback(DistributedPubSub.DefaultConfig());
+
+    /// <summary>Checks the sender's configuration and a node's address, and returns the node's actor.</summary>
+    /// <remarks>Unlike the result of <c>ResolveOne</c>, the reference still works after the node restarts.</remarks>
+    /// <param name="system">The sender's actor system.</param>
+    /// <param name="address">
+    /// The node's Akka.Remote address: <c>host:port</c>, or <c>akka.tcp://dynamo@host:port</c> with or without
+    /// <see cref="Path"/>.
+    /// </param>
+    /// <param name="timeout">The time to wait for a node that does not respond.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="ConfigurationException">The system lacks Akka.Remote or <see cref="DefaultConfig"/>.</exception>
+    /// <exception cref="ArgumentException">The address has a wrong form, system name, protocol or path.</exception>
+    /// <exception cref="ActorNotFoundException">No node responds at the address; the message has the cause.</exception>
+    public static Task<IActorRef> ResolveAsync(
+        ActorSystem system, string address, TimeSpan timeout, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(system);
+        ArgumentNullException.ThrowIfNull(address);
+        return NodeResolver.Resolve((ExtendedActorSystem)system, address, timeout, cancellationToken);
+    }
 }

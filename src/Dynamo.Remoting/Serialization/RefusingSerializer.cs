@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Cluster.Tools.PublishSubscribe.Serialization;
 using Akka.Configuration;
 using Akka.Dispatch.SysMsg;
+using Akka.Event;
 using Akka.Remote.Serialization;
 using Akka.Serialization;
 
@@ -37,9 +38,12 @@ public sealed class RefusingSerializer : Serializer
         throw new SerializationException(
             $"{obj.GetType().FullName} has no serializer, and the default JSON serializer is disabled.");
 
-    public override object FromBinary(byte[] bytes, Type type) =>
+    public override object FromBinary(byte[] bytes, Type type)
+    {
+        system.EventStream.Publish(new MessageDropped(DropReason.NoSerializer));
         throw new SerializationException(
             "The message was rejected because it has no known serializer and the default JSON serializer is disabled.");
+    }
 }
 
 /// <summary>Limits the nesting depth of messages during deserialization.</summary>
@@ -78,9 +82,23 @@ internal static class NestingLimit
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AkkaSelections(ExtendedActorSystem system) : MessageContainerSerializer(system)
 {
+    // Akka's untrusted mode drops any other selection, and logs that only at the debug level.
+    private readonly HashSet<string> _trustedPaths =
+        [.. system.Settings.Config.GetStringList("akka.remote.trusted-selection-paths", [])];
+
+    private readonly EventStream _events = system.EventStream;
+
     public override int Identifier => 6;
 
-    public override object FromBinary(byte[] bytes, Type type) => NestingLimit.Deserialize(() => base.FromBinary(bytes, type));
+    public override object FromBinary(byte[] bytes, Type type)
+    {
+        var message = NestingLimit.Deserialize(() => base.FromBinary(bytes, type));
+        if (message is ActorSelectionMessage selection
+            && $"/{string.Join<SelectionPathElement>('/', selection.Elements)}" is var path
+            && !_trustedPaths.Contains(path))
+            _events.Publish(new MessageDropped(DropReason.WrongPath, path));
+        return message;
+    }
 }
 
 /// <summary>Akka's serializer for pub-sub and receptionist messages, with a limit on nesting depth.</summary>
