@@ -18,15 +18,15 @@ var config = ConfigurationFactory.ParseString("""
     """).WithFallback(DynamoRemote.DefaultConfig());
 using var system = ActorSystem.Create("shop", config);
 
-// A selection keeps working after the node has restarted. The reference that ResolveOne returns would not.
-var node = system.ActorSelection(address + DynamoRemote.Path);
+// This reference keeps working after the node has restarted. The one that ResolveOne returns would not.
+IActorRef node;
 try
 {
-    await node.ResolveOne(timeout);
+    node = await DynamoRemote.ResolveAsync(system, address, timeout);
 }
-catch (ActorNotFoundException)
+catch (ActorNotFoundException notFound)
 {
-    Console.Error.WriteLine($"No node of version 0.4.0 or later responded at {address}. Start one with ./build.sh up.");
+    Console.Error.WriteLine($"{notFound.Message} To start a cluster, run ./build.sh up.");
     return 1;
 }
 

@@ -35,7 +35,8 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
         _keys = new ClusterKeyFile(wiring);
         _senders = new SenderWarnings(wiring, Context.System);
         wiring.Telemetry.Health.Register(
-            nameof(BucketDefaults), () => BucketDefaults.Check(wiring.Settings, wiring.View) is { } found ? [found] : []);
+            nameof(BucketDefaults),
+            () => BucketDefaults.Check(wiring.Settings, wiring.View) is { } found ? [found] : []);
         RemoteCertificate.Report(Context.System, wiring.Telemetry);
         // The children survive a restart of this actor; see PreRestart.
         if (actors.Task.IsCompleted) return;

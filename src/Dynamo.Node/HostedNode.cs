@@ -96,12 +96,14 @@ public sealed class HostedNode : IAsyncDisposable
         StartAsync(config, log, reloads: false);
 
     /// <summary>Checks the settings that only Akka can validate, without using the node's ports or data.</summary>
+    /// <returns>The configuration, with any further warnings.</returns>
     /// <exception cref="ConfigException">The node would not start.</exception>
-    internal static async Task Check(NodeConfig config)
+    internal static async Task<NodeConfig> Check(NodeConfig config)
     {
-        await AkkaStartup.Check(config).ConfigureAwait(false);
+        var warnings = await AkkaStartup.Check(config).ConfigureAwait(false);
         using var storage = new NodeStorage(config);
         await storage.CheckPlugins().ConfigureAwait(false);
+        return config with { Warnings = config.Warnings.AddRange(warnings) };
     }
 
     /// <summary>Reloads the configuration file of a node that was started with that ability.</summary>
@@ -172,8 +174,6 @@ public sealed class HostedNode : IAsyncDisposable
         _backupJob = _storage.CreateBackupJob();
         Actors = await StartActors().ConfigureAwait(false);
         _storage.LogTo(logged => Actors.Say(logged));
-        foreach (var warning in _config.Warnings)
-            Actors.Say(new NodeEvent(EventLevel.Warning, EventNames.SettingIgnored, "dynamo.node", warning, ("node", Self)));
         var warmUp = new WarmUp(Actors, _backupJob, _config);
         var port = new NodePort(Actors, _backupJob) { WarmUp = warmUp, Shutdown = _shutdownDelay, TableMailbox = Mail };
         _warmUp = Task.Run(() => warmUp.Run(_stopping.Token));
@@ -293,7 +293,8 @@ public sealed class HostedNode : IAsyncDisposable
 
     private async Task<DynamoSystem> StartActors()
     {
-        _system = _config.Akka.CreateSystem(_config.Hocon);
+        var startup = new AkkaStartup(_userHocon);
+        _system = startup.CreateSystem(_config.Akka, _config.Hocon);
         if (_log is { } log) _system.EventStream.Subscribe(_system.ActorOf(Props.Create(() => new LogForwarder(log)), "dynamo-log"), typeof(LogEvent));
         var options = _config.Node with
         {
@@ -303,15 +304,16 @@ public sealed class HostedNode : IAsyncDisposable
                 HoldsAt = Platform.Failpoints.OfProcess is { } points ? points.Holds : null,
             },
         };
-        var started = await AkkaStartup.Start(_system, _userHocon, options, _storage.Engine, _restoreSource)
-            .ConfigureAwait(false);
+        var started = await startup.Start(_system, options, _storage.Engine, _restoreSource).ConfigureAwait(false);
+        foreach (var warning in _config.Warnings.AddRange(startup.WarningsOf(_system)))
+            started.Say(new(EventLevel.Warning, EventNames.SettingIgnored, "dynamo.node", warning, ("node", Self)));
         if (_restoreSource is not null) _ = started.Restored.ContinueWith(_ => DiscardRestoreSource(), TaskScheduler.Default);
         return started;
     }
 
     private async Task StopActors()
     {
-        if (_system is not null) await CoordinatedShutdown.Get(_system).Run(CoordinatedShutdown.ClrExitReason.Instance).ConfigureAwait(false);
+        if (_system is not null) await AkkaStartup.Stop(_system).ConfigureAwait(false);
         _system = null;
     }
 

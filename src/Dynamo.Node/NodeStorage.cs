@@ -82,7 +82,7 @@ internal sealed class NodeStorage(NodeConfig config) : IDisposable
         }
         catch (StorageOpenException fault)
         {
-            throw new ConfigException([fault.Message]);
+            throw new ConfigException([AkkaSettings.Describe(fault.Message, config.Hocon)]);
         }
     }
 

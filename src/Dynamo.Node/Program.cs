@@ -62,13 +62,14 @@ static async Task<int> Check(NodeConfig config, bool json)
     // The check starts Akka's loggers, which write to standard output.
     var output = Console.Out;
     Console.SetOut(TextWriter.Null);
-    await HostedNode.Check(config);
+    config = await HostedNode.Check(config);
     if (json) return End(output, clean, CheckReport.Of(config));
     foreach (var warning in config.Warnings) Console.Error.WriteLine($"Warning: {warning}");
     var (self, founding) = (config.Node.Self, config.Node.Founding);
     return End(
         output, clean,
-        $"The configuration is valid: {self}, cluster {founding.ClusterId}, {founding.Members.Length} initial member(s).");
+        $"The configuration is valid: {self}, cluster {founding.ClusterId}, "
+            + $"{founding.Members.Length} initial member(s).");
 }
 
 async Task Reload() => await (await started.Task).Reload();

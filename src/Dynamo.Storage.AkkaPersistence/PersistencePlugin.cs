@@ -76,7 +76,7 @@ internal sealed record PersistencePlugin(string Kind, string Id, string Provider
         {{Id}} {
           provider-name = "{{JsonEncodedText.Encode(Provider)}}"
           connection-string = "{{JsonEncodedText.Encode(Connection)}}"
-          {{(!IsMapped ? "" : Kind == Journal ? SqlitePluginMapping.JournalSettings : SqlitePluginMapping.SnapshotSettings)}}
+          {{(IsMapped ? SqlitePluginMapping.SettingsOf(Kind) : "")}}
         }
         """);
 

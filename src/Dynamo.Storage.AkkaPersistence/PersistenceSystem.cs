@@ -49,6 +49,7 @@ internal sealed class PersistenceSystem : IDisposable
 
     private readonly List<SqliteFile> _files = [];
     private readonly List<Action<Config>> _schemas = [];
+    private readonly List<string> _pluginIds = [];
     private readonly TimeSpan _timeout;
     private readonly StartupWatchdog _watchdog;
     private readonly TaskCompletionSource<Exception> _pluginFailed =
@@ -209,16 +210,21 @@ internal sealed class PersistenceSystem : IDisposable
     {
         _lastError = cause;
 
-        // Akka stops an actor whose constructor fails, so no response will come.
-        if (cause is ActorInitializationException) _pluginFailed.TrySetResult(cause);
+        // Waiting does not help a plugin that has stopped or is misconfigured.
+        var isFinal = cause is ActorInitializationException failed
+            ? _pluginIds.Contains(failed.Actor?.Path.Name ?? "")
+            : cause.GetBaseException() is ConfigurationException;
+        if (isFinal) _pluginFailed.TrySetResult(cause);
     }
 
     private Config Configure(PersistenceOptions options, MultiDataOptionsSetup connections)
     {
         var config = ConfigurationFactory.ParseString(Overrides);
         List<string> mappedFiles = [];
-        foreach (var plugin in PersistencePlugin.Select(options).Where(static plugin => plugin.IsSql))
+        foreach (var plugin in PersistencePlugin.Select(options))
         {
+            _pluginIds.Add(plugin.Id);
+            if (!plugin.IsSql) continue;
             var dataOptions = new DataOptions().UseConnectionString(plugin.Provider, plugin.Connection);
             if (plugin.IsSqlite)
             {

@@ -13,18 +13,20 @@ internal static class SqlitePluginMapping
     private const string Assembly = "Akka.Persistence.Sqlite";
     private const string Journal = "dynamo_journal", Tags = "dynamo_tags", Snapshots = "dynamo_snapshot";
 
-    /// <summary>The settings of the successor's journal.</summary>
-    public const string JournalSettings = $$"""
+    private const string JournalSettings = $$"""
         table-mapping = default
         delete-compatibility-mode = false
         default { journal.table-name = {{Journal}}, tag.table-name = {{Tags}} }
         """;
 
-    /// <summary>The settings of the successor's snapshot store.</summary>
-    public const string SnapshotSettings = $"""
+    private const string SnapshotSettings = $"""
         table-mapping = default
         default.snapshot.table-name = {Snapshots}
         """;
+
+    /// <summary>Returns the settings of the successor's journal or snapshot store.</summary>
+    public static string SettingsOf(string kind) =>
+        kind == PersistencePlugin.Journal ? JournalSettings : SnapshotSettings;
 
     /// <summary>Returns the connection string of a plugin that is mapped, or null for any other.</summary>
     /// <exception cref="JournalException">It has none.</exception>

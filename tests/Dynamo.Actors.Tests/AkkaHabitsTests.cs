@@ -43,7 +43,8 @@ public sealed class AkkaHabitsTests
 
     [Theory]
     [InlineData("[\"node1@db1\", \"node2@db2\"]", "hostname = 0.0.0.0, port = 4053", "0.0.0.0", 4053)]
-    [InlineData("[node1, \"node2@db2:9002\"]", "hostname = 0.0.0.0, public-hostname = db1, port = 4053", "0.0.0.0", 9002)]
+    [InlineData("[node1, \"node2@db2:9002\"]", "hostname = 0.0.0.0, public-hostname = db1, port = 4053",
+        "0.0.0.0", 9002)]
     [InlineData("[{ name = node1, port = 4053 }, \"node2@db2:9002\"]", "hostname = db1", "db1", 9002)]
     [InlineData("[\"node2@db2:9002\"]", "hostname = db1, port = 4053", "db1", 9002)]
     public void An_incomplete_address_is_taken_from_Akka(string members, string tcp, string bindHost, int otherPort)
@@ -97,6 +98,6 @@ public sealed class AkkaHabitsTests
         Assert.Contains("target-n-val is 3", Assert.Single(config.Warnings));
     }
 
-    private static NodeConfig Load(params string[] settings) =>
-        NodeConfig.Load(null, ["dynamo.cluster.members=[\"node1@127.0.0.1:9001\"]", "dynamo.node.name=node1", .. settings]);
+    private static NodeConfig Load(params string[] settings) => NodeConfig.Load(
+        null, ["dynamo.cluster.members=[\"node1@127.0.0.1:9001\"]", "dynamo.node.name=node1", .. settings]);
 }

@@ -38,7 +38,7 @@ public sealed class AkkaTransportTests(ITestOutputHelper output)
             """).WithFallback(DynamoRemote.DefaultConfig()));
         foreach (var node in nodes.Alive)
         {
-            var actor = system.ActorSelection(AddressOf(node) + DynamoRemote.Path);
+            var actor = await DynamoRemote.ResolveAsync(system, AddressOf(node), DefaultLimit);
             var contact = ActorPath.Parse($"{AddressOf(1 - node)}/system/receptionist");
             var client = system.ActorOf(
                 ClusterClient.Props(ClusterClientSettings.Create(system).WithInitialContacts([contact])));

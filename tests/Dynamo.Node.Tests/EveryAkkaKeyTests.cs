@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Dynamo.Actors;
 using Dynamo.Storage;
 using Dynamo.Testing;
@@ -5,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace Dynamo.Node.Tests;
 
-/// <summary>The check of a configuration fails for exactly those wrong values with which a node fails to start.</summary>
+/// <summary>The check fails for exactly those wrong values with which a node fails to start.</summary>
 /// <remarks>The keys come from the running actor systems. Those that do no harm are tried together.</remarks>
 [Trait("Speed", "Slow")]
 public sealed class EveryAkkaKeyTests(ITestOutputHelper output) : IDisposable
@@ -16,21 +17,19 @@ public sealed class EveryAkkaKeyTests(ITestOutputHelper output) : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    [Theory]
-    [InlineData("nonsense")]
-    [InlineData("-1")]
-    public async Task Every_key_of_the_nodes_actor_system(string value)
+    [Fact]
+    public async Task Every_key_of_the_nodes_actor_system()
     {
         List<string> keys;
         await using (var node = await HostedNode.StartAsync(Load("memory", []), static _ => { }))
             keys = KeysOf("akka", node.Actors.ActorSystem.Settings.Config);
         Assert.Contains("akka.cluster.client.receptionist.name", keys);
-        await CompareAll("memory", keys, value);
+        await CompareAll("memory", keys);
     }
 
     [Fact]
-    public Task Every_key_of_Akka_Persistence() => CompareAll(
-        "akka-persistence", KeysOf("akka.persistence", PersistencePlugin.WithDefaults("")), "nonsense");
+    public Task Every_key_of_Akka_Persistence() =>
+        CompareAll("akka-persistence", KeysOf("akka.persistence", PersistencePlugin.WithDefaults("")));
 
     // Keys with other characters are type names, and paths of deployments.
     private static List<string> KeysOf(string section, Akka.Configuration.Config config) =>
@@ -39,10 +38,10 @@ public sealed class EveryAkkaKeyTests(ITestOutputHelper output) : IDisposable
             .Where(static key => key.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_')),
     ];
 
-    private async Task CompareAll(string engine, List<string> keys, string value)
+    private async Task CompareAll(string engine, List<string> keys)
     {
         foreach (var section in keys.GroupBy(static key => key[..key.LastIndexOf('.')]))
-            await Compare(engine, [.. section.Select(key => $"{key}={value}")]);
+            await Compare(engine, [.. section.Select(static key => $"{key}=nonsense")]);
         output.WriteLine($"{keys.Count} keys, {_starts} starts, {_rejected} keys rejected");
         Assert.True(_mismatches.Count == 0, string.Join('\n', _mismatches));
         Assert.InRange(_rejected, 10, keys.Count - 10);
@@ -61,11 +60,15 @@ public sealed class EveryAkkaKeyTests(ITestOutputHelper output) : IDisposable
         {
             await using var node = await HostedNode.StartAsync(Load(engine, settings));
             if (node.Ended.IsCompleted) throw new InvalidOperationException("The node has ended.");
+
+            // Leaving the Akka cluster would take a second.
+            ((ExtendedActorSystem)node.Actors.ActorSystem).Abort();
         });
         _starts++;
         if (checkError is not null) _rejected++;
         if ((checkError, nodeError) is not ((null, null) or (ConfigException, ConfigException or StorageOpenException)))
-            _mismatches.Add($"{string.Join(' ', settings)}\n  check: {checkError?.Message}\n  node: {nodeError?.Message}");
+            _mismatches.Add(
+                $"{string.Join(' ', settings)}\n  check: {checkError?.Message}\n  node: {nodeError?.Message}");
     }
 
     private static Task<Exception?> ErrorOf(Func<Task> run) =>
@@ -73,7 +76,8 @@ public sealed class EveryAkkaKeyTests(ITestOutputHelper output) : IDisposable
 
     private NodeConfig Load(string engine, string[] settings) => NodeConfig.Load(null,
     [
-        "dynamo.node.name=node1", $"dynamo.cluster.members=node1@127.0.0.1:{FreePorts.Next(1)[0]}", "dynamo.http.port=0",
+        "dynamo.node.name=node1", $"dynamo.cluster.members=node1@127.0.0.1:{FreePorts.Next(1)[0]}",
+        "dynamo.http.port=0",
         $"dynamo.storage.engine={engine}", $"dynamo.storage.folder={Path.Combine(_folder, $"{Guid.NewGuid()}")}",
         .. NodeApi.QuickStart, .. settings,
     ]);

@@ -14,7 +14,7 @@ public sealed class SqlitePluginTests : IDisposable
     public SqlitePluginTests()
     {
         Sql("""
-            CREATE TABLE event_journal (ordering INTEGER PRIMARY KEY, persistence_id TEXT, sequence_nr INT, payload BLOB);
+            CREATE TABLE event_journal (ordering INTEGER, persistence_id TEXT, sequence_nr INT, payload BLOB);
             CREATE TABLE snapshot (persistence_id TEXT, sequence_nr INT, payload BLOB);
             INSERT INTO event_journal VALUES (1, 'cart', 1, x'01');
             INSERT INTO snapshot VALUES ('cart', 1, x'02');
@@ -66,8 +66,8 @@ public sealed class SqlitePluginTests : IDisposable
         var version = Sql("PRAGMA schema_version");
         const string Error = "belongs to Akka.Persistence.Sqlite";
         Assert.Contains(Error, Assert.Throws<StorageOpenException>(_store.Open).Message);
-        Assert.Contains(
-            Error, (await Assert.ThrowsAsync<StorageOpenException>(() => PersistenceCheck.Run(_store.Options))).Message);
+        var check = await Assert.ThrowsAsync<StorageOpenException>(() => PersistenceCheck.Run(_store.Options));
+        Assert.Contains(Error, check.Message);
         Assert.Equal(version, Sql("PRAGMA schema_version"));
     }
 

@@ -22,7 +22,8 @@ internal sealed class SenderWarnings(NodeWiring wiring, ActorSystem system)
         if (error.Message is LogMessage message && LineLogger.IsOfConnections(error)
             && message.Parameters().ToArray() is [Type payload, IActorRef, Address address, _]
             && (payload == typeof(ActorSelectionMessage) || payload.IsAssignableTo(typeof(DynamoCommand))))
-            OnDropped(new MessageDropped(DropReason.WrongAddress, $"{address}"));
+            OnDropped(new MessageDropped(
+                address.System == _address.System ? DropReason.WrongAddress : DropReason.WrongSystem, $"{address}"));
     }
 
     public void OnDropped(MessageDropped dropped)
@@ -30,10 +31,12 @@ internal sealed class SenderWarnings(NodeWiring wiring, ActorSystem system)
         var now = wiring.Clock.Now;
         if (_nextAt.TryGetValue(dropped.Reason, out var next) && now < next) return;
         _nextAt[dropped.Reason] = now + Interval;
-        var detail = dropped.Detail.Length > MaxDetailLength ? $"{dropped.Detail[..MaxDetailLength]}..." : dropped.Detail;
+        var detail =
+            dropped.Detail.Length > MaxDetailLength ? $"{dropped.Detail[..MaxDetailLength]}..." : dropped.Detail;
         var message = dropped.Reason switch
         {
-            DropReason.WrongAddress => $"Dropped a message for {detail}, because this node's address is {_address}. "
+            DropReason.WrongSystem or DropReason.WrongAddress =>
+                $"Dropped a message for {detail}, because this node's address is {_address}. "
                 + "Akka.Remote compares the system's name, the host and the port literally.",
             DropReason.WrongPath => $"Dropped a message for {detail}. Send commands to {_address}{DynamoRemote.Path}.",
             DropReason.NoSerializer => "Dropped a message in Akka's default JSON format. Send only commands such as "

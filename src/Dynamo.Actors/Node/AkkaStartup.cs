@@ -1,49 +1,55 @@
 using Akka.Actor;
+using Akka.Actor.Internal;
+using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Event;
+using Akka.Remote;
 using Dynamo.Core;
 using Dynamo.Storage;
 
 namespace Dynamo.Actors;
 
-/// <summary>Starts a node's actors, and reports a failure that the user's <c>akka</c> section causes.</summary>
+/// <summary>One start of a node's actors, which reports the failures that the <c>akka</c> section causes.</summary>
 /// <remarks>Akka has no schema: each part reads its settings when it is first used, often inside an actor.</remarks>
-internal static class AkkaStartup
+/// <param name="user">The user's configuration.</param>
+internal sealed class AkkaStartup(Config user)
 {
     private const string SeedNodes = "akka.cluster.seed-nodes";
 
-    /// <summary>Calls <see cref="DynamoSystem.StartAsync"/>.</summary>
-    /// <exception cref="ConfigException">The actors cannot start with the settings in <c>user</c>.</exception>
-    public static Task<DynamoSystem> Start(
-        ActorSystem system, Config user, DynamoActorOptions options, IStorageEngine store, IStorageEngine? backup) =>
-        user.HasPath("akka")
-            ? Supervise(system, user, () => DynamoSystem.StartAsync(system, options, store, backup))
-            : DynamoSystem.StartAsync(system, options, store, backup);
+    // Akka.Remote waits forever if one of its actors fails during the start.
+    private static readonly TimeSpan TimeAfterError = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan TimeWithoutError = TimeSpan.FromMinutes(2);
 
-    /// <summary>Starts and discards a node with the same <c>akka</c> section, if there is one.</summary>
+    private static readonly string[] FailureDetectors =
+    [
+        "akka.remote.transport-failure-detector", "akka.remote.watch-failure-detector", "akka.cluster.failure-detector",
+    ];
+
+    private readonly bool _hasSection = user.HasPath("akka");
+    private readonly TaskCompletionSource<Exception> _error = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Starts and discards a node with the same <c>akka</c> section, and returns its warnings.</summary>
     /// <remarks>It has no peers, stores nothing, and listens on a free port of the loopback address.</remarks>
     /// <exception cref="ConfigException">A node would not start.</exception>
-    public static async Task Check(NodeConfig config)
+    public static async Task<List<string>> Check(NodeConfig config)
     {
-        var (user, self) = (config.Hocon, config.Node.Self);
-        if (!user.HasPath("akka")) return;
-        var system = (config.Akka with { Host = "127.0.0.1", BindHost = "", Port = 0 })
-            .CreateSystem(ConfigurationFactory.ParseString($"{SeedNodes} = []").WithFallback(user));
+        var (startup, self) = (new AkkaStartup(config.Hocon), config.Node.Self);
+        if (!startup._hasSection) return [];
+        var system = startup.CreateSystem(
+            config.Akka with { Host = "127.0.0.1", BindHost = "", Port = 0 },
+            ConfigurationFactory.ParseString($"{SeedNodes} = []").WithFallback(config.Hocon));
         using var store = new MemoryEngine();
         try
         {
-            await Supervise(system, user, async () =>
+            await startup.Supervise(system, () =>
             {
-                foreach (var seed in user.GetStringList(SeedNodes, [])) _ = Address.Parse(seed);
+                foreach (var seed in config.Hocon.GetStringList(SeedNodes, [])) _ = Address.Parse(seed);
                 _ = Founding.TryCreate("check", PartitionId.MinCount, 1, [new RingMember(self)], out var alone, out _);
-                var options = new DynamoActorOptions
-                {
-                    Self = self,
-                    Founding = alone,
-                    Endpoints = config.Node.Endpoints.Clear().Add(self, config.Node.Endpoints[self]),
-                };
-                return await DynamoSystem.StartAsync(system, options, store).ConfigureAwait(false);
+                var endpoints = config.Node.Endpoints.Clear().Add(self, config.Node.Endpoints[self]);
+                return DynamoSystem.StartAsync(
+                    system, new DynamoActorOptions { Self = self, Founding = alone, Endpoints = endpoints }, store);
             }).ConfigureAwait(false);
+            return startup.WarningsOf(system);
         }
         finally
         {
@@ -52,13 +58,82 @@ internal static class AkkaStartup
         }
     }
 
-    private static async Task<DynamoSystem> Supervise(ActorSystem system, Config user, Func<Task<DynamoSystem>> start)
+    /// <summary>Runs the coordinated shutdown, or terminates the system directly if its settings are invalid.</summary>
+    public static Task Stop(ActorSystem system)
     {
-        // Of the errors in a cascade, the first has the cause.
-        var first = new TaskCompletionSource<Exception>(TaskCreationOptions.RunContinuationsAsynchronously);
         try
         {
-            system.EventStream.Subscribe(system.ActorOf(Props.Create(() => new FirstError(first))), typeof(Error));
+            var shutdown = CoordinatedShutdown.Get(system).Run(CoordinatedShutdown.ClrExitReason.Instance);
+
+            // After a failed start, the actors of its phases may have stopped.
+            return Task.WhenAny(shutdown, system.WhenTerminated).Unwrap();
+        }
+        catch (Exception fault) when (fault is not OutOfMemoryException)
+        {
+            ((ExtendedActorSystem)system).Abort();
+            return system.WhenTerminated;
+        }
+    }
+
+    /// <inheritdoc cref="AkkaSettings.CreateSystem(Config)"/>
+    public ActorSystem CreateSystem(AkkaSettings akka, Config hocon) =>
+        _hasSection ? akka.CreateSystem(hocon, CreateWatched) : akka.CreateSystem(hocon);
+
+    /// <summary>Calls <see cref="DynamoSystem.StartAsync"/>.</summary>
+    /// <exception cref="ConfigException">The actors cannot start with the user's settings.</exception>
+    public Task<DynamoSystem> Start(
+        ActorSystem system, DynamoActorOptions options, IStorageEngine store, IStorageEngine? backup) => _hasSection
+        ? Supervise(system, () => DynamoSystem.StartAsync(system, options, store, backup))
+        : DynamoSystem.StartAsync(system, options, store, backup);
+
+    /// <summary>Loads the parts that Akka needs only later, and returns a warning for each that fails.</summary>
+    public List<string> WarningsOf(ActorSystem system)
+    {
+        List<string> warnings = [];
+        if (!_hasSection) return warnings;
+        Try("akka.coordinated-shutdown", "leave its cluster", () => CoordinatedShutdown.Get(system));
+        foreach (var name in FailureDetectors)
+        {
+            Try(name, "monitor other systems", () =>
+            {
+                var section = system.Settings.Config.GetConfig(name);
+                return FailureDetectorLoader.Load(section.GetString("implementation-class"), section, system);
+            });
+        }
+
+        return warnings;
+
+        void Try(string section, string purpose, Func<object> load)
+        {
+            try
+            {
+                load();
+            }
+            catch (Exception fault) when (fault is not OutOfMemoryException)
+            {
+                warnings.Add($"{section} is invalid, so Akka cannot {purpose}: {AkkaSettings.Describe(fault, user)}");
+            }
+        }
+    }
+
+    // ActorSystem.Create does the same, but gives no access to the event stream before it returns.
+    private ActorSystemImpl CreateWatched(Config config)
+    {
+        var system = new ActorSystemImpl(AkkaSettings.SystemName, config, ActorSystemSetup.Empty);
+        system.EventStream.Subscribe(new FirstError(system.Provider, _error), typeof(Error));
+        var started = Task.Factory.StartNew(
+            system.Start, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        if (Task.WaitAny([started, _error.Task], TimeWithoutError) < 0)
+            throw new TimeoutException($"Akka has not started within {TimeWithoutError.TotalMinutes} minutes");
+        if (Task.WaitAny([started], TimeAfterError) < 0) throw _error.Task.Result;
+        started.GetAwaiter().GetResult();
+        return system;
+    }
+
+    private async Task<DynamoSystem> Supervise(ActorSystem system, Func<Task<DynamoSystem>> start)
+    {
+        try
+        {
             var starting = Task.Run(async () =>
             {
                 var node = await start().ConfigureAwait(false);
@@ -69,24 +144,27 @@ internal static class AkkaStartup
                 ? await starting.ConfigureAwait(false)
                 : throw new NodeFailedException("The actor system has terminated.");
         }
-        catch (Exception fault) when (fault is not DynamoStartException)
+        catch (Exception fault) when (fault is not DynamoStartException || NodeFailure.Of(system).IsCompleted)
         {
-            var isIndirect = fault is NodeFailedException && first.Task.IsCompleted;
-            throw AkkaSettings.Invalid(isIndirect ? await first.Task.ConfigureAwait(false) : fault, user);
-        }
-        catch (DynamoStartException) when (NodeFailure.Of(system).IsCompleted && first.Task.IsCompleted)
-        {
-            var cause = await first.Task.ConfigureAwait(false);
+            // These two report only that an actor has stopped.
+            var cause = fault is NodeFailedException or DynamoStartException && _error.Task.IsCompleted
+                ? await _error.Task.ConfigureAwait(false)
+                : fault;
             if (cause.GetBaseException() is StoreFailedException or OutOfMemoryException) throw;
             throw AkkaSettings.Invalid(cause, user);
         }
     }
 
-    private sealed class FirstError(TaskCompletionSource<Exception> first) : UntypedActor
+    // Of the errors in a cascade, the first has the cause.
+    private sealed class FirstError(IActorRefProvider provider, TaskCompletionSource<Exception> first) : MinimalActorRef
     {
-        protected override void OnReceive(object message)
+        public override ActorPath Path { get; } = new RootActorPath(Address.AllSystems, "/FirstError");
+
+        public override IActorRefProvider Provider => provider;
+
+        protected override void TellInternal(object message, IActorRef sender)
         {
-            if (message is Error { Cause: { } cause } && first.TrySetResult(cause)) Context.Stop(Self);
+            if (message is Error { Cause: { } cause }) first.TrySetResult(cause);
         }
     }
 }

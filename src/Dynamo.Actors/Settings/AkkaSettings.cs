@@ -78,11 +78,14 @@ public sealed record AkkaSettings
     /// <param name="user">See <see cref="ToConfig"/>.</param>
     /// <exception cref="PortException">The port cannot be bound.</exception>
     /// <exception cref="ConfigException">Another <c>akka</c> setting is invalid.</exception>
-    public ActorSystem CreateSystem(Config? user = null)
+    public ActorSystem CreateSystem(Config? user = null) =>
+        CreateSystem(user, static config => ActorSystem.Create(SystemName, config));
+
+    internal ActorSystem CreateSystem(Config? user, Func<Config, ActorSystem> create)
     {
         try
         {
-            return ActorSystem.Create(SystemName, ToConfig(user));
+            return create(ToConfig(user));
         }
         catch (Exception fault) when (SocketFault(fault) is { } socket)
         {
@@ -99,17 +102,29 @@ public sealed record AkkaSettings
     }
 
     /// <summary>Returns the error for an exception that the user's <c>akka</c> section has caused.</summary>
-    internal static ConfigException Invalid(Exception fault, Config? user)
+    internal static ConfigException Invalid(Exception fault, Config? user) =>
+        new([$"The akka section is invalid: {Describe(fault, user)}"]);
+
+    /// <summary>Returns an exception's cause, and the settings whose value it quotes. Akka rarely names them.</summary>
+    internal static string Describe(Exception fault, Config? user)
     {
         // Twice: the base of an AggregateException may be a TargetInvocationException that wraps the cause.
-        var cause = fault.GetBaseException().GetBaseException().Message.ReplaceLineEndings(" ").TrimEnd('.', ' ');
+        var root = fault.GetBaseException().GetBaseException();
+        return Describe(
+            root is NullReferenceException ? "A setting has a plain value where Akka expects a section" : root.Message,
+            user);
+    }
 
-        // Akka's messages often quote the value without naming its setting.
+    /// <inheritdoc cref="Describe(Exception, Config)"/>
+    internal static string Describe(string message, Config? user)
+    {
+        var cause = message.ReplaceLineEndings(" ").TrimEnd('.', ' ');
         var keys = (user?.GetValue("akka") is { } akka ? HoconTree.Leaves("akka", akka) : [])
             .Where(leaf => leaf.Value.IsString() && leaf.Value.GetString() is { Length: > 3 } text
-                && cause.Contains(text, StringComparison.Ordinal) && !cause.Contains(leaf.Path, StringComparison.Ordinal))
+                && cause.Contains(text, StringComparison.OrdinalIgnoreCase)
+                && !cause.Contains(leaf.Path, StringComparison.Ordinal))
             .Select(static leaf => leaf.Path).Take(3).ToList();
-        return new([$"The akka section is invalid: {cause}.{(keys is [] ? "" : $" Check {string.Join(", ", keys)}.")}"]);
+        return keys is [] ? $"{cause}." : $"{cause}. Check {string.Join(", ", keys)}.";
     }
 
     // The paths of an application in this actor system are added to the node's own and do not replace them.

@@ -31,7 +31,8 @@ internal static class BucketSetting
             var text = reader.Text(key);
             if (QuorumSize.TryParse(text, out var size) && size.Validate(key, 1, max) is null)
                 return size.Or(QuorumSize.Quorum);
-            reader.AddError(key, $"{key} is \"{text}\"; it must be quorum, all, or an integer from 1 to {max} (n-val).");
+            reader.AddError(
+                key, $"{key} is \"{text}\"; it must be quorum, all, or an integer from 1 to {max} (n-val).");
             return QuorumSize.Quorum;
         }
     }

@@ -24,7 +24,8 @@ internal sealed record MemberSetting(RingMember Member, NodeEndpoint Endpoint)
         var fields = entry.IsObject()
             ? ReadObject(key, entry.GetObject(), errors)
             : ReadString(key, entry.GetString() ?? "", needsPort: akka.Port.Length == 0, errors);
-        var read = fields is null ? null : Create($"{key} has the entry \"{fields.Label}\"", fields, self, akka, errors);
+        var read = fields is null ? null
+            : Create($"{key} has the entry \"{fields.Label}\"", fields, self, akka, errors);
         return errors.Count == before ? read : null;
     }
 
@@ -66,7 +67,8 @@ internal sealed record MemberSetting(RingMember Member, NodeEndpoint Endpoint)
             group.Items.TryGetValue(field, out var value) ? value.GetString() ?? otherwise : otherwise;
     }
 
-    private static MemberSetting? Create(string entry, Entry fields, string self, AkkaEndpoint akka, List<string> errors)
+    private static MemberSetting? Create(
+        string entry, Entry fields, string self, AkkaEndpoint akka, List<string> errors)
     {
         var (_, name, host, port, weight, zone) = fields;
         if (host.Length == 0 && name == self) host = akka.Host;

@@ -33,10 +33,12 @@ internal sealed partial class SettingsReader(Config config, List<string> errors)
     }
 
     /// <summary>Reads a string without validating it; "" if the setting is missing or is not a string.</summary>
-    public string Peek(string key) => Find(key)?.Values is [HoconLiteral text and not HoconNull] ? text.Value.Trim() : "";
+    public string Peek(string key) =>
+        Find(key)?.Values is [HoconLiteral text and not HoconNull] ? text.Value.Trim() : "";
 
     /// <summary>Returns whether a file or the command line assigns a setting.</summary>
-    public bool IsSet(string key) => Find(key) is Setting { Source: not { IsFile: false, Name: HoconReader.ReferenceName } };
+    public bool IsSet(string key) =>
+        Find(key) is Setting { Source: not { IsFile: false, Name: HoconReader.ReferenceName } };
 
     /// <summary>Adds a warning, with the location of its setting.</summary>
     public void Warn(string key, string message)

@@ -108,8 +108,8 @@ internal static class DoctorCommand
         }
 
         // The indented lines of an error quote the file.
-        foreach (var line in error.Split('\n').Where(static line => line is [var first, ..] && !char.IsWhiteSpace(first)))
-            findings.Add(Finding.Fail("configuration", line.TrimEnd(), "Fix the setting; see 'dynamo doctor --reference'."));
+        foreach (var line in error.ReplaceLineEndings("\n").Split('\n').Where(static line => line is [not ' ', ..]))
+            findings.Add(Finding.Fail("configuration", line, "Fix the setting; see 'dynamo doctor --reference'."));
         if (findings.Count == 0) findings.Add(Finding.Fail("configuration", $"{node} exited with code {code} and no error message.", "Run it manually to find the cause."));
         return null;
     }

@@ -45,7 +45,7 @@ public static class DynamoRemote
     /// </param>
     /// <param name="timeout">The time to wait for a node that does not respond.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <exception cref="ConfigurationException">The system lacks Akka.Remote or <see cref="DefaultConfig"/>.</exception>
+    /// <exception cref="ConfigurationException">It lacks Akka.Remote or <see cref="DefaultConfig"/>.</exception>
     /// <exception cref="ArgumentException">The address has a wrong form, system name, protocol or path.</exception>
     /// <exception cref="ActorNotFoundException">No node responds at the address; the message has the cause.</exception>
     public static Task<IActorRef> ResolveAsync(

@@ -10,6 +10,7 @@ internal sealed record MessageDropped(DropReason Reason, string Detail = "") : I
 /// <summary>The reasons for a <see cref="MessageDropped"/>.</summary>
 internal enum DropReason
 {
+    WrongSystem,
     WrongAddress,
     WrongPath,
     NoSerializer,

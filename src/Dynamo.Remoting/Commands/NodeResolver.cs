@@ -81,7 +81,8 @@ internal static class NodeResolver
             throw Invalid($"the path must be {DynamoRemote.Path}, or be left out");
         return node;
 
-        ArgumentException Invalid(string rule) => new($"\"{address}\" is not a node's address: {rule}.", nameof(address));
+        ArgumentException Invalid(string rule) =>
+            new($"\"{address}\" is not a node's address: {rule}.", nameof(address));
     }
 
     private static async Task CheckServer(Address address, CancellationToken cancel)

@@ -14,9 +14,12 @@ namespace Dynamo.Client;
 internal sealed class RequestThreadsConfigurator(Config config, IDispatcherPrerequisites prerequisites)
     : ExecutorServiceConfigurator(config, prerequisites)
 {
+    // Read here, because Akka loses an exception from Produce, and then never starts.
+    private readonly int _count = CountOf(config.GetDouble("threads-per-core"), Environment.ProcessorCount);
+
     public override ExecutorService Produce(string id)
     {
-        var threads = new RequestThreads(id, CountOf(Config.GetDouble("threads-per-core"), Environment.ProcessorCount));
+        var threads = new RequestThreads(id, _count);
         RequestThreads.Register(Prerequisites.Settings, id, threads);
         return threads;
     }

@@ -42,7 +42,8 @@ public class BucketDefaultsTests
         AssertDefaults(Two);
         var finding = FindingAt(Nodes[2])!;
         Assert.Equal(HealthSeverity.Warning, finding.Severity);
-        Assert.StartsWith("n03 has n_val=1 r=1 w=1 in dynamo.buckets, but the cluster uses n_val=2 r=1 w=2", finding.Cause);
+        Assert.StartsWith(
+            "n03 has n_val=1 r=1 w=1 in dynamo.buckets, but the cluster uses n_val=2 r=1 w=2", finding.Cause);
     }
 
     [Fact]
