@@ -12,6 +12,7 @@ internal sealed record CommandLine(string? Config, IReadOnlyList<string> Assignm
           -D key=value    one setting, such as -D dynamo.node.name=node1; overrides the file
           --check         validate the configuration and exit
           --json          with --check: print the parsed configuration as JSON
+          --reload        reload the node that listens at $DYNAMO_RELOAD_SOCKET, and exit with its result
           --reference     print every setting with its unit, range and default
           --service LOG   run as a Windows service that logs to the file LOG; see docs/operations/windows.md
 
@@ -36,17 +37,21 @@ internal sealed record CommandLine(string? Config, IReadOnlyList<string> Assignm
     /// <summary>The log file if the node runs as a Windows service, otherwise null.</summary>
     public string? ServiceLog { get; init; }
 
+    /// <summary>Whether to reload the running node instead of starting one.</summary>
+    public bool Reload { get; init; }
+
     /// <summary>Parses the arguments.</summary>
     /// <exception cref="ConfigException">An argument is invalid.</exception>
     public static CommandLine Parse(string[] args)
     {
         string? config = null, serviceLog = null;
         var assignments = new List<string>();
-        var (check, json, reference, help) = (false, false, false, false);
+        var (check, json, reference, help, reload) = (false, false, false, false, false);
         for (var i = 0; i < args.Length; i++)
         {
             if (args[i] is "--check") check = true;
             else if (args[i] is "--json") json = true;
+            else if (args[i] is "--reload") reload = true;
             else if (args[i] is "--reference") reference = true;
             else if (args[i] is "--help" or "-h" or "-?") help = true;
             else if (args[i] is "--config" && i + 1 == args.Length)
@@ -64,6 +69,11 @@ internal sealed record CommandLine(string? Config, IReadOnlyList<string> Assignm
             else throw new ConfigException([$"{HoconSource.WithoutSecret(args[i])} is not a valid argument; see --help."]);
         }
 
-        return new CommandLine(config, assignments, check, json, reference, help) { ServiceLog = serviceLog };
+        if (check && reload) throw new ConfigException(["--check cannot be combined with --reload."]);
+        return new CommandLine(config, assignments, check, json, reference, help)
+        {
+            ServiceLog = serviceLog,
+            Reload = reload,
+        };
     }
 }

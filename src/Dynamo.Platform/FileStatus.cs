@@ -4,11 +4,12 @@ using System.Text;
 namespace Dynamo.Platform;
 
 /// <summary>The attributes of a file on Linux for which .NET has no API.</summary>
-internal readonly record struct FileStatus(FileOwner Owner, bool IsPipe)
+internal readonly record struct FileStatus(FileOwner Owner, bool IsPipe, bool IsSocket)
 {
     // Unlike that of stat(2), the result of statx(2) has the same layout on every architecture.
     private const int CurrentDirectory = -100, TypeAndOwner = 0x19, ResultBytes = 256;
     private const int UserOffset = 20, GroupOffset = 24, ModeOffset = 28, TypeMask = 0xF000, PipeType = 0x1000;
+    private const int SocketType = 0xC000;
 
     /// <summary>Returns the status of a file or of a link's target without opening it; null if it is unknown.</summary>
     public static FileStatus? Of(string path)
@@ -25,9 +26,10 @@ internal readonly record struct FileStatus(FileOwner Owner, bool IsPipe)
             return null;
         }
 
+        var type = BitConverter.ToUInt16(result, ModeOffset) & TypeMask;
         return new FileStatus(
             new FileOwner(BitConverter.ToUInt32(result, UserOffset), BitConverter.ToUInt32(result, GroupOffset)),
-            (BitConverter.ToUInt16(result, ModeOffset) & TypeMask) == PipeType);
+            type == PipeType, type == SocketType);
     }
 
     [DllImport("libc", EntryPoint = "statx")]

@@ -116,10 +116,59 @@ public sealed class ReloadTests(ITestOutputHelper output) : IAsyncLifetime
         }
     }
 
+    [UnixFact]
+    public async Task The_systemd_unit_reloads_successfully_only_if_the_new_key_is_in_effect()
+    {
+        // The unit's lines lack the options of the test's node, so the file repeats them.
+        const string Node = """
+            dynamo { node.name = node1, dynamodb.port = 8000 }
+            dynamo.cluster { partitions = 8, members = ["node1@127.0.0.1:9001"] }
+
+            """;
+        var unit = File.ReadLines(Path.Combine(AppContext.BaseDirectory, "config", "dynamo.service"))
+            .Select(line => line.Replace("%t/%N/", $"{_file}.").Replace("/etc/dynamo/node.conf", _file)
+                .Replace("/opt/dynamo/bin/dynamo-node", string.Join(' ', TestedNode.CommandOf(NodeProcesses.Program)))
+                .Split('=', 2))
+            .ToLookup(static setting => setting[0], static setting => setting[^1]);
+        string[] wrapper = ["env", "SHOP=shop-secret", .. unit["Environment"]];
+        await Start(1, "dynamo.dynamodb.port", Key("shop", "${SHOP}"), wrapper);
+        await Eventually(async () => (await Call(0, "shop", "GetItem", Get)).Contains("ResourceNotFound"));
+
+        // The node's environment lacks a new variable, and has the old value of a changed one.
+        await Reload(Key("next", "${NEXT}"), "SHOP=shop-secret NEXT=next-secret", 2, "Nothing was changed.");
+        await Reload(Key("shop", "${SHOP}"), "SHOP=changed-secret", 2, "another value of dynamo.dynamodb.access-keys");
+        Assert.StartsWith("ResourceNotFound", await Call(0, "shop", "GetItem", Get));
+
+        await Reload(Key("next", "next-secret"), "", 0, "Applied dynamo.dynamodb.access-keys");
+        Assert.StartsWith("UnrecognizedClient", await Call(0, "shop", "GetItem", Get));
+        Assert.StartsWith("ResourceNotFound", await Call(0, "next", "GetItem", Get));
+
+        Assert.Equal(0, await _nodes.Terminate(0));
+        await Reload(Key("next", "next-secret"), "", 1, "No node responds");
+
+        static string Key(string id, string secret) =>
+            $"{Node}dynamo.dynamodb.access-keys += {{ id = {id}, secret = {secret}, may = read }}";
+
+        async Task Reload(string settings, string variables, int exitCode, string expected)
+        {
+            Save(settings);
+            var environment = $"MAINPID={_nodes.ProcessId(0)} {variables} {string.Join(' ', unit["Environment"])}";
+            var run = await ProgramRun.Of(
+                "sh", ["-c", $"export {environment}; {string.Join(" && ", unit["ExecReload"])}"]);
+            Assert.True(run.ExitCode == exitCode, $"Exit code {run.ExitCode}: {run.Output}");
+            Assert.Contains(expected, run.Output);
+            Assert.DoesNotContain("-secret", run.Output);
+        }
+    }
+
     private async Task Start(int count, string portSetting, string settings, params string[] wrapper)
     {
         Save(settings);
-        _nodes = new NodeProcesses(output, count, 0, "dynamo.cluster.partitions=8") { Config = _file, Wrapper = wrapper };
+        _nodes = new NodeProcesses(output, count, 0, "dynamo.cluster.partitions=8")
+        {
+            Config = _file,
+            Wrapper = wrapper,
+        };
         for (var node = 0; node < count; node++) _nodes.Start(node, $"{portSetting}={_ports[node]}");
         for (var node = 0; node < count; node++) await _nodes.WhenLogged(node, "listening on");
     }
