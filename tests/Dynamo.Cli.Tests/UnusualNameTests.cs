@@ -68,7 +68,7 @@ public sealed class UnusualNameTests : IAsyncLifetime
         Assert.Equal(2, (await Run("keys", "b\n", "-0", "--json")).ExitCode);
 
         Assert.Equal("", (await Run("set", "add", "s", "k", "a\r\n", @"C:\temp", "z\0")).Error);
-        Assert.Equal("C:\\temp\na\\r\\n\nz\\x00\n", (await Run("set", "get", "s", "k")).Text);
+        Assert.Equal("C:\\\\temp\na\\r\\n\nz\\x00\n", (await Run("set", "get", "s", "k")).Text);
         var ambiguous = await Run("set", "get", "s", "k", "-0");
         Assert.Equal((1, "C:\\temp\0a\r\n\0"), (ambiguous.ExitCode, ambiguous.Text));
         Assert.Equal("", (await Run("map", "update", "m", "k", "note_register=a\nb")).Error);

@@ -100,7 +100,7 @@ internal static class ReloadCommand
             Print(terminal.Text, $"restart required for {string.Join(", ", result.RestartRequired)}");
         foreach (var warning in result.Warnings) Print(terminal.Error, warning);
 
-        void Print(TextWriter to, string message) => to.WriteLine(TerminalText.Escape($"{name}: {message}"));
+        void Print(TextWriter to, string message) => to.WriteLine(TerminalText.EscapeMessage($"{name}: {message}"));
     }
 
     private static IEnumerable<string> Differences(NodeReload[] reloads) =>

@@ -63,7 +63,7 @@ internal sealed class ImportSources
         return sources.ByTable(table);
     }
 
-    private static CommandFailure Usage(string message) => new(ExitCode.Usage, TerminalText.Escape(message));
+    private static CommandFailure Usage(string message) => new(ExitCode.Usage, TerminalText.EscapeMessage(message));
 
     private static ImportSource OpenDump(string directory)
     {

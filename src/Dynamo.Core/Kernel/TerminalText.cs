@@ -6,10 +6,10 @@ namespace Dynamo.Core;
 internal static class TerminalText
 {
     /// <summary>Escapes control characters as <c>\n</c>, <c>\r</c>, <c>\t</c> or <c>\xHH</c>.</summary>
-    /// <remarks>Text without control characters is returned unchanged. In other text, backslashes are doubled.</remarks>
+    /// <remarks>Backslashes are doubled, so that different names never look alike.</remarks>
     public static string Escape(string text)
     {
-        if (!text.Any(char.IsControl)) return text;
+        if (!text.Any(static c => c == '\\' || char.IsControl(c))) return text;
         var escaped = new StringBuilder();
         foreach (var c in text)
         {
@@ -25,6 +25,10 @@ internal static class TerminalText
 
         return escaped.ToString();
     }
+
+    /// <summary>Escapes a message only if it has control characters.</summary>
+    /// <remarks>This keeps its Windows paths, suggested commands and escaped names intact.</remarks>
+    public static string EscapeMessage(string text) => text.Any(char.IsControl) ? Escape(text) : text;
 
     /// <summary>Quotes text, if necessary, as one word for a POSIX shell, or for cmd.exe on Windows.</summary>
     public static string ShellWord(string text) => OperatingSystem.IsWindows() ? CmdWord(text) : PosixWord(text);

@@ -69,7 +69,7 @@ internal sealed class ExportSource(ITableSource live, ExportDirectory export) : 
     }
 
     private static CommandFailure Unusable(string reason) =>
-        new(ExitCode.Failure, $"The export cannot be used. {TerminalText.Escape(reason)}");
+        new(ExitCode.Failure, $"The export cannot be used. {TerminalText.EscapeMessage(reason)}");
 
     private async Task ReadFiles(ChannelWriter<Item> items, CancellationToken cancel)
     {

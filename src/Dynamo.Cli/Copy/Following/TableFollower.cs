@@ -95,7 +95,8 @@ internal sealed class TableFollower
         {
             throw new CommandFailure(
                 ExitCode.Usage,
-                $"The --cutover-file {TerminalText.Escape(run.Options.CutoverFile)} exists before this copy has begun. "
+                $"The --cutover-file {TerminalText.EscapeMessage(run.Options.CutoverFile)} exists before this copy "
+                + "has begun. "
                 + "Remove it, start the copy, and create it once the writers have stopped.");
         }
 
@@ -210,7 +211,7 @@ internal sealed class TableFollower
             Save(state with { IsScanned = true });
         }
 
-        var last = _run.Options.CutoverFile is { } file ? $"create {TerminalText.Escape(file)}"
+        var last = _run.Options.CutoverFile is { } file ? $"create {TerminalText.EscapeMessage(file)}"
             : "disable the stream, or use --cutover-file";
         if (!reading.IsCompleted)
             _run.Report.Print($"{Subject}: following. To finish, stop the writers and then {last}.");

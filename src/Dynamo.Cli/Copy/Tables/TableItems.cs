@@ -18,7 +18,7 @@ internal static class TableItems
 
     /// <summary>Formats a table's name and an item's key for messages.</summary>
     public static string Format(TableDefinition table, Item item) =>
-        TerminalText.Escape($"{TableSelection.Subject(table.Name)} {ToJson(table.KeyAttributesOf(item))}");
+        TerminalText.EscapeMessage($"{TableSelection.Subject(table.Name)} {ToJson(table.KeyAttributesOf(item))}");
 
     /// <summary>Returns an item or a key as DynamoDB JSON.</summary>
     public static string ToJson(Item item)
