@@ -20,6 +20,23 @@ public sealed class LinkCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_rejected_key_is_named_by_the_link_command_but_not_by_the_status()
+    {
+        await _remote.DisposeAsync();
+        var options = new EmbeddedOptions { Nodes = 1, ClusterName = "frankfurt", Partitions = 16, HttpPort = 0 };
+        _remote = await EmbeddedCluster.StartAsync(
+            options with { Settings = options.Settings with { MaxValueBytes = 10 } });
+        Assert.Equal(0, (await Run("link", "add", "fra", _remote["node1"].Url)).ExitCode);
+
+        Assert.IsType<Stored>(await _local["node1"].Put("notes", "alice", "milk, bread and butter"));
+
+        await Eventually(async () => (await Run("link")).Text.Contains("notes/alice"));
+        var status = "";
+        await Eventually(async () => (status = (await Run("status")).Text).Contains("does not accept"));
+        Assert.DoesNotContain("alice", status);
+    }
+
+    [Fact]
     public async Task A_link_is_added_shown_paused_and_removed_from_one_side()
     {
         Assert.Equal("The cluster shop is not linked with another one. See 'dynamo link add --help'.\n", (await Run("link")).Text);

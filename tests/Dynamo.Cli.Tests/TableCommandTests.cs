@@ -112,6 +112,30 @@ public sealed class TableCommandTests : TableCopyFixture
         Assert.StartsWith("The result is incomplete after 1 item.", Exits(1, run).Error);
     }
 
+    [Fact]
+    public void A_line_break_is_printed_differently_from_a_backslash_and_an_n()
+    {
+        using var output = new StringWriter { NewLine = "\n" };
+        var items = JsonElement.Parse("""[{"\\t":{"S":"a\nb"}},{"\\t":{"S":"a\\nb"}}]""");
+
+        Sql.ItemGrid.Write(output, [.. items.EnumerateArray()], keys: []);
+
+        Assert.Equal([@"\\t", @"'a\nb'", @"'a\\nb'", ""], output.ToString().Split('\n'));
+    }
+
+    [Fact]
+    public async Task An_export_names_the_item_that_cannot_be_decoded()
+    {
+        _cluster = await StartWithTables("shop");
+        await Sdk(_cluster).CreateTableAsync(Orders, [new("id", "HASH")], [new("id", "S")], new(1, 1));
+        var service = _cluster["node1"].Tables!;
+        var key = (await service.Catalog.Describe(Orders))
+            .KeyOf(DynamoDb.Item.Read(JsonElement.Parse("""{"id":{"S":"alice"}}""")));
+        await service.Store.CompareAndSet(key, default, Core.IndexedValue.Create([], [1, 0, 200, 200, 200]));
+
+        Assert.Contains("alice", Exits(1, await Run("export", "--table", Orders, "--to", PathOf("export"))).Error);
+    }
+
     private async Task CreateOrders()
     {
         _cluster = await StartWithTables("shop");

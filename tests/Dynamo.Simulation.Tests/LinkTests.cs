@@ -326,7 +326,7 @@ public sealed partial class LinkTests
         _local.Run(50 * Second);
         Assert.Single(_interceptor.Captured);
         Assert.Contains(_local.Nodes, static node => node.Machine!.Link!.Problem
-            == "west does not accept the key carts/alice: The value has 22 bytes; at most 10 are allowed.");
+            == "west does not accept a key of the bucket carts: The value has 22 bytes; at most 10 are allowed.");
         Put(_local, "milk", WorkloadClient.TokenOf(put));
         _local.Run(Second);
         Assert.Equal(["milk"], Texts(Get(_remote)));
@@ -342,7 +342,8 @@ public sealed partial class LinkTests
         _local.Run(20 * Second);
         Put(_local, "milk");
         _local.Run(20 * Second);
-        Assert.Contains(_local.Nodes, static node => node.Machine!.Link!.Problem.StartsWith("west does not accept the key carts/alice", StringComparison.Ordinal));
+        Assert.Contains(_local.Nodes, static node =>
+            node.Machine!.Link!.Problem.StartsWith("west does not accept a key", StringComparison.Ordinal));
         foreach (var node in _remote.Nodes) _remote.Start(node);
         _local.Run(30 * Second);
         Assert.Equal(["milk"], Texts(Get(_remote)));

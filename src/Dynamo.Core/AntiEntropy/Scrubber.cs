@@ -206,7 +206,8 @@ internal sealed class Scrubber(
         {
             yield return new HealthFinding(
                 HealthSeverity.Error, "corrupt_rows", self.Name,
-                $"{self} has {_corrupt.Count} corrupt rows that have not been repaired, such as {_corrupt.First}.",
+                $"{self} has {_corrupt.Count} corrupt rows that have not been repaired, the first in the bucket "
+                + $"{TypedBucket.Show(_corrupt.First!.Bucket)}.",
                 ScrubProgress.CorruptionRemedy);
         }
 

@@ -10,6 +10,13 @@ public sealed record LinkProgress(string Name)
     /// <summary>The reason why some or all keys are not being replicated, or "" if there is none.</summary>
     public string Problem { get; init; } = "";
 
+    /// <summary>The key that <see cref="Problem"/> is about, or null.</summary>
+    internal Key? FailedKey { get; init; }
+
+    /// <summary>The problem for <c>dynamo link</c>. Logs and findings must not have the key.</summary>
+    internal string ProblemWithKey =>
+        FailedKey is null ? Problem : $"{Problem} The key is {TerminalText.Escape($"{FailedKey}")}.";
+
     /// <summary>The number of keys whose latest version the remote cluster may lack.</summary>
     public int Keys { get; init; }
 

@@ -55,10 +55,10 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
     /// <summary>The time of the oldest unreplicated change, or <see cref="Instant.Never"/> if there is none.</summary>
     public Instant OldestChange => _keys.Count == 0 ? Instant.Never : _keys.Values.Min(static key => key.Since);
 
-    /// <summary>A sentence fragment about a key that was rejected or keeps failing, or null if there is none.</summary>
-    public string? Failure =>
+    /// <summary>A key that was rejected or keeps failing, with the reason, or null if there is none.</summary>
+    public (Key Key, string? Reason)? Failure =>
         _keys.Values.FirstOrDefault(static key => key.Failures >= FailuresBeforeReport || key.IsRejected) is { } failed
-        ? $"the key {TerminalText.Escape(failed.Target.Key.ToString())}: {failed.Failure}" : null;
+        ? (failed.Target.Key, failed.Failure) : null;
 
     /// <summary>The time at which <see cref="Advance"/> must be called while the link is open.</summary>
     public Instant Deadline => Instant.Min(

@@ -49,8 +49,10 @@ internal sealed class LinkWorker
     {
         Problem = _peers.Remote is not { } remote ? $"No node of {_link.Name} is responding."
             : remote.Error is { } error ? error.Message
-            : _sender.Failure is { } failure ? $"{_link.Name} does not accept {failure}"
+            : _sender.Failure is var (key, reason) ? $"{_link.Name} does not accept a key of the bucket "
+                + $"{TerminalText.Escape(TypedBucket.Show(key.Bucket))}: {reason}"
             : "",
+        FailedKey = _peers.Remote is { Error: null } ? _sender.Failure?.Key : null,
         Keys = _sender.Count,
         Pairs = _comparisons.TreesLeft,
         Since = _sender.OldestChange,

@@ -82,7 +82,7 @@ internal static class KeyIndex
                 if (isDeleted) continue;
                 var read = store.ReadOutline(partition, key);
                 if (read.Status == StoreReadStatus.Failed)
-                    throw new StoreFailedException(read.Error ?? $"{key} could not be read.");
+                    throw new StoreFailedException(read.Error ?? $"A row in {partition} could not be read.");
                 if (read.Stored is { } stored && RowOf(partition, key, stored.Record, range) is { } row)
                     yield return row;
             }

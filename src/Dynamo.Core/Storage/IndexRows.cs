@@ -62,7 +62,7 @@ public static class IndexRows
                     if (isDeleted && range.Field is not (LogId.Field or IndexedValue.Field)) continue;
                     var read = store.ReadOutline(partition, key);
                     if (read.Status == StoreReadStatus.Corrupt)
-                        throw new StoreFailedException($"{key} is corrupt, so its index terms are unknown.");
+                        throw new StoreFailedException($"A row in {partition} is corrupt, so its terms are unknown.");
                     if (read.Stored is { } stored) rows.AddRange(Of(range, partition, key, stored.Record));
                 }
             }

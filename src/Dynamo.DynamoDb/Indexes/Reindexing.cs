@@ -40,7 +40,7 @@ internal static class Reindexing
         var found = item.Found;
         for (var attempt = 0; found is not null && Reindexed(table, found.Siblings[0].Value!) is { } value; attempt++)
         {
-            if (attempt == MaxAttempts) throw ApiException.Unavailable($"{item.Key} changes too often to be indexed.");
+            if (attempt == MaxAttempts) throw ApiException.Unavailable("An item changes too often to be indexed.");
             if (await EntryWrites.Replace(store, table, item.Key, ItemRow.Of(found), value).ConfigureAwait(false))
                 return;
             found = await store.Read(item.Key).ConfigureAwait(false);

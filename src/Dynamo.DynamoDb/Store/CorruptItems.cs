@@ -25,8 +25,9 @@ internal sealed class CorruptItems(TimeProvider time, Action<string> warn)
         {
             if (ShouldWarn(table))
             {
-                warn($"The item {row.Key.NameText} of the table {table.Name} cannot be decoded, so it is not indexed, "
-                    + $"counted or expired. Replace it with PutItem, or remove it with DeleteItem. {error.Message}");
+                // Keys are user data, and so is what the error may quote.
+                warn($"An item of the table {table.Name} cannot be decoded, so it is not indexed, counted or expired. "
+                    + "'dynamo export' names its key. Replace it with PutItem, or remove it with DeleteItem.");
             }
 
             return null;

@@ -22,6 +22,23 @@ public sealed class KnownDamageTests
 
         Assert.DoesNotContain(cluster.Observations.Skip(before), static seen =>
             seen.Observation is Observation.HealthReported(Scrubber.Component, []));
-        Assert.Equal("corrupt_rows", Assert.Single(cluster.Findings(node, Scrubber.Component)).Check);
+        var finding = Assert.Single(cluster.Findings(node, Scrubber.Component));
+        Assert.Equal("corrupt_rows", finding.Check);
+        Assert.DoesNotContain(key.NameText, $"{finding}");
+    }
+
+    [Fact]
+    public void The_error_of_an_index_scan_does_not_quote_the_corrupt_key()
+    {
+        var cluster = new VirtualCluster(nodes: 1, partitions: 8);
+        var key = Key.Of("b", "alice");
+        Assert.IsType<Stored>(cluster.Put(cluster.Nodes[0], key, "a"));
+        var store = RottingStore.Install(cluster, cluster.Nodes[0]);
+        store.Corrupt(key);
+        var range = new IndexRange("b", "name_bin", "a"u8.ToArray(), "z"u8.ToArray());
+
+        var error = Assert.Throws<StoreFailedException>(() => IndexRows.OfRecords((INodeStore)store, range, 1));
+
+        Assert.DoesNotContain("alice", error.Message);
     }
 }

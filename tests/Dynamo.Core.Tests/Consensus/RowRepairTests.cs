@@ -35,7 +35,9 @@ public sealed class RowRepairTests
         Assert.All(_c.Owners, node => Assert.False(_c.Cluster.Get(node, Alice).IsSuccess));
         Assert.Equal("neighbor", _c.Read(Stale, _neighbor));
         _c.Put(Stale, "changed", _neighbor);
-        Assert.Contains("alice", Assert.Single(_c.Cluster.Findings(Damaged, GroupFindings.Component)).Cause);
+        var cause = Assert.Single(_c.Cluster.Findings(Damaged, GroupFindings.Component)).Cause;
+        Assert.DoesNotContain("alice", cause);
+        Assert.Contains($"in the bucket {TypedBucket.Show(Alice.Bucket)},", cause);
 
         Assert.IsType<Stored>(_c.Cluster.Execute(Stale, new AcceptLossRequest(ConsistentCluster.Type)));
         _c.Settle();

@@ -189,7 +189,8 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
         Assert.Equal(["a"], await Indexed(index));
         Assert.Null(await _store.Read(KeyOf("expired")));
         Assert.NotNull(await _store.Read(KeyOf("corrupt")));
-        Assert.StartsWith("The item corrupt", Assert.Single(_warnings));
+        Assert.StartsWith($"An item of the table {_table.Name} cannot be decoded", Assert.Single(_warnings));
+        Assert.DoesNotContain("corrupt", _warnings.Single());
     }
 
     [Fact]

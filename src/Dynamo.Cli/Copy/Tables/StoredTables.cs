@@ -87,7 +87,7 @@ internal sealed class StoredTables(ICopySource store) : ITableSource
             var responses = await Read(keys, cancel);
             var errors = keys.Zip(responses).Where(static read => read.Second.IsError)
                 .Select(static read => $"{FormatKey(read.First)} cannot be read. {read.Second.Error}");
-            yield return new ItemPage([.. responses.Select(ItemOf).OfType<Item>()]) { Errors = [.. errors] };
+            yield return new ItemPage([.. keys.Zip(responses, IntactItemOf).OfType<Item>()]) { Errors = [.. errors] };
         }
 
         // A deleted table loses its items in the background.
@@ -127,6 +127,10 @@ internal sealed class StoredTables(ICopySource store) : ITableSource
     private static CopyBucket BucketNamed(string encoded) => new(TableType.Name, TypedBucket.BucketOf(encoded), null);
 
     private static string FormatKey(Key key) => TerminalText.Escape(KeyText.Of(key.UserName.ToArray()));
+
+    private static Item? IntactItemOf(Key key, ReadResponse response) => ValueOf(response) is not { } stored ? null
+        : StoredItem.TryDecode(stored.Value) ?? throw new CommandFailure(
+            ExitCode.Failure, $"The item {FormatKey(key)} is damaged, or has an unknown format.");
 
     private static void Require(DynamoError? error)
     {

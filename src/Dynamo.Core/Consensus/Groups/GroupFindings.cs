@@ -22,8 +22,9 @@ internal static class GroupFindings
             List<Key> keys = [.. type.SelectMany(static group => group.Repair.Unrecovered)];
             yield return new HealthFinding(
                 HealthSeverity.Error, "unrecoverable_rows", self.Name,
-                $"{self} has {keys.Count} corrupt rows, such as {keys[0]}, of which no reachable node has the same "
-                + "version. It still votes on the other keys of their partitions.",
+                $"{self} has {keys.Count} corrupt rows, the first in the bucket {TypedBucket.Show(keys[0].Bucket)}, "
+                + "of which no reachable node has the same version. It still votes on the other keys of their "
+                + "partitions.",
                 $"Start the members that are down. If their data is lost, run {AcceptLoss(type.Key)}.");
         }
 
