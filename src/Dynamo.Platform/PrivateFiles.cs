@@ -30,6 +30,11 @@ internal static class PrivateFiles
         return new FileStream(path, options);
     }
 
+    /// <summary>Creates an empty file in the temporary directory, which is deleted when it is closed.</summary>
+    public static FileStream OpenTemporary() => new(
+        Path.GetTempFileName(), FileMode.Open, FileAccess.ReadWrite, FileShare.None, bufferSize: 64 << 10,
+        FileOptions.DeleteOnClose);
+
     /// <summary>Replaces a file atomically with the given text, in UTF-8.</summary>
     public static void WriteAllText(string path, string text) => WriteAllBytes(path, Encoding.UTF8.GetBytes(text));
 

@@ -7,7 +7,7 @@ namespace Dynamo.DynamoDb;
 internal sealed record ItemLine(ItemFile File, long Line, Item? Item, string Error = "")
 {
     /// <summary>The file and the line, for messages.</summary>
-    public string Place => $"{TerminalText.Escape(File.Path)}:{Line}";
+    public string Place => $"{TerminalText.EscapeMessage(File.Path)}:{Line}";
 
     /// <summary>Whether the item is only a key, which is to be deleted.</summary>
     public bool IsDelete { get; init; }
@@ -65,6 +65,7 @@ internal sealed partial class ItemFile(string path)
     public async Task Read(ReadContext? context, Func<ItemLine, ValueTask> handle, CancellationToken cancel)
     {
         JsonSplitter? splitter = null;
+        TableBoundary? boundary = null;
         var last = 0L;
         try
         {
@@ -77,8 +78,9 @@ internal sealed partial class ItemFile(string path)
             var json = new JsonItemReader(this, context?.Keys[0].Name, isPlain);
             var lines = Table is not null ? (Document ?? TableDocument.Read(text)).Items(Table, json, context)
                 : Format == ReadContext.Csv ? new CsvItemReader(this, context!).Read(file!)
-                : (splitter = new JsonSplitter(text, splitsScans: !isPlain)).Parts()
-                    .Where(part => !IsDefinition(part)).SelectMany(json.Read);
+                : (boundary = new TableBoundary(this, json))
+                    .FirstTable((splitter = new JsonSplitter(text, splitsScans: !isPlain)).Parts())
+                    .SelectMany(json.Read);
             foreach (var line in lines)
             {
                 last = line.Line;
@@ -88,21 +90,20 @@ internal sealed partial class ItemFile(string path)
         }
         catch (Exception error) when (TextFile.Explain(error) is { } reason)
         {
-            var failed = Failed(splitter?.Line ?? last + 1, $"{reason} The rest of the file was not read.");
-            await handle(failed with { EndsFile = true }).ConfigureAwait(false);
+            var line = splitter?.Line ?? last + 1;
+            var rest = boundary?.HeldFrom is { } held
+                ? $"The file was not read from line {held} on."
+                : "The rest of the file was not read.";
+            await handle(Failed(line, $"{reason} {rest}") with { EndsFile = true }).ConfigureAwait(false);
+        }
+        finally
+        {
+            boundary?.Dispose();
         }
     }
 
     /// <summary>Returns an error at a line.</summary>
     public ItemLine Failed(long line, string error) => new(this, line, null, error);
-
-    // In concatenated dumps, the next table's items must not go into this one.
-    private bool IsDefinition(JsonPart part)
-    {
-        if (DefinedTable is null || FileKinds.LeadingDefinition(part.Json.Span) is not { } found) return false;
-        return found.Table == DefinedTable ? !found.HasItems : throw new InvalidDataException(
-            $"The table {FileMessages.Quote(found.Table)} begins here. Put each table in its own file.");
-    }
 
     // JSON lines may start with a bad line, and a CSV cell may have JSON on its lines, but with doubled quotes.
     private static string DetectFormat(byte[] head) =>

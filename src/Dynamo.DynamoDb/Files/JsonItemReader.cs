@@ -13,6 +13,9 @@ internal sealed class JsonItemReader(ItemFile file, string? partitionKey, bool i
     public const string IonError = "Amazon Ion is not supported. Export the table in the format DYNAMODB_JSON.";
     public const string EncodingError = "The text is not valid UTF-8. Convert the file to that encoding.";
     public const string SurrogateError = "A string contains an unpaired surrogate.";
+    public const string ConditionError = "An import does not evaluate conditions or updates.";
+
+    private static readonly string[] Actions = ["PutRequest", "DeleteRequest", "Put", "Delete", "Update"];
 
     /// <summary>Returns the message for a syntax error, without its position.</summary>
     public static string Explain(JsonException error)
@@ -57,6 +60,10 @@ internal sealed class JsonItemReader(ItemFile file, string? partitionKey, bool i
         ItemLine[] Failed(string error) => [file.Failed(part.Line, error)];
     }
 
+    /// <summary>Returns false for an item or a request, whose <c>TableName</c> does not apply to others.</summary>
+    public bool MayDescribeTable(JsonSlice json) =>
+        isPlain ? ItemsOfPlainScan(json) is not null : (json.Member("Item") ?? json.Member("Key")) is null;
+
     /// <summary>Returns the item, change or write request in a JSON value, or the error.</summary>
     /// <exception cref="JsonException">The value is not valid JSON.</exception>
     public ItemLine Read(long line, JsonSlice value, bool repairsModel = false)
@@ -70,6 +77,8 @@ internal sealed class JsonItemReader(ItemFile file, string? partitionKey, bool i
 
             // Without types, only its key tells an item from a wrapper.
             if (isPlain && KeyIn(json) is not null) return Put(json);
+            if (KeyIn(json) is null && NeedsEvaluation(json))
+                return file.Failed(line, $"{ConditionError} Send this request with the AWS CLI.");
             if (Member(Member(json, "PutRequest"), "Item") is { } item) return Put(item);
             if (Member(Member(json, "DeleteRequest"), "Key") is { } key) return Put(key) with { IsDelete = true };
             var time = Member(Member(json, "Metadata"), "WriteTimestampMicros");
@@ -89,6 +98,16 @@ internal sealed class JsonItemReader(ItemFile file, string? partitionKey, bool i
 
     private static JsonElement? Member(JsonElement? json, string name) =>
         json is { ValueKind: JsonValueKind.Object } parent ? JsonInput.Member(parent, name) : null;
+
+    // In DynamoDB JSON, an attribute with one of these names has a type.
+    private static bool NeedsEvaluation(JsonElement json) => (Member(json, "Item") ?? Member(json, "Key")) is null
+        ? Actions.Any(name => Member(json, name) is { } request && NeedsEvaluation(request))
+        : json.EnumerateObject().Any(static member => member.Value.ValueKind switch
+        {
+            JsonValueKind.String => member.Name is "ConditionExpression" or "UpdateExpression",
+            JsonValueKind.Object => member.Name == "Expected" && !JsonDialects.HasType(member.Value),
+            _ => false,
+        });
 
     private string Explain(JsonElement json, ApiException error)
     {

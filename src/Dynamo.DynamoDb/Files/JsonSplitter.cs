@@ -13,8 +13,11 @@ internal enum JsonPartKind
     /// <summary>A top-level object, or a line that is not one.</summary>
     TopLevel,
 
-    /// <summary>An element of a top-level array, or of the member <c>Items</c> of a Scan's response.</summary>
+    /// <summary>An element of a top-level array.</summary>
     Element,
+
+    /// <summary>An element of the member <c>Items</c> of a Scan's response.</summary>
+    ScanItem,
 
     /// <summary>A Scan's response without its items, which were returned before it.</summary>
     ScanResponse,
@@ -57,14 +60,14 @@ internal sealed class JsonSplitter(Stream utf8, bool splitsScans)
             _topLevel.ResetWrittenCount();
             if (first == '[')
             {
-                foreach (var element in Elements()) yield return element;
+                foreach (var element in Elements(JsonPartKind.Element)) yield return element;
                 continue;
             }
 
             var stop = first == '{' ? ReadObject(_topLevel, depth: 0, line) : Stop.Broken;
             while (stop == Stop.AtItems)
             {
-                foreach (var element in Elements()) yield return element;
+                foreach (var element in Elements(JsonPartKind.ScanItem)) yield return element;
                 _topLevel.Write("[]"u8);
                 kind = JsonPartKind.ScanResponse;
                 stop = ReadObject(_topLevel, depth: 1, line);
@@ -80,7 +83,7 @@ internal sealed class JsonSplitter(Stream utf8, bool splitsScans)
         }
     }
 
-    private IEnumerable<JsonPart> Elements()
+    private IEnumerable<JsonPart> Elements(JsonPartKind kind)
     {
         Next();
         while (SkipSeparators() is not ']' and var first)
@@ -88,7 +91,7 @@ internal sealed class JsonSplitter(Stream utf8, bool splitsScans)
             var line = Line;
             _element.ResetWrittenCount();
             if (first != '{' || ReadObject(_element, depth: 0, line) != Stop.Closed) throw Malformed();
-            yield return new JsonPart(line, _element.WrittenMemory, JsonPartKind.Element);
+            yield return new JsonPart(line, _element.WrittenMemory, kind);
         }
 
         Next();

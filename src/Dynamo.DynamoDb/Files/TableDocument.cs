@@ -130,7 +130,7 @@ internal sealed class TableDocument
             || request.Members().Any(static member => member.Name is "ConditionExpression" or "Expected"))
         {
             throw new InvalidDataException(
-                $"An import does not evaluate conditions or updates. Send this request with aws dynamodb {command}.");
+                $"{JsonItemReader.ConditionError} Send this request with aws dynamodb {command}.");
         }
 
         var item = Required(request, action == "Put" ? "Item" : "Key");

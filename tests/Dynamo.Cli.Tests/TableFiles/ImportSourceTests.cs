@@ -69,6 +69,13 @@ public sealed class ImportSourceTests : TableCopyFixture
         var two = Save("two.json", $"{Schema}\n{Row(3, "c")}\n{definition.Replace("orders", "other")}\n{Row(4, "d")}");
         Assert.Contains("The table 'other' begins here", Exits(1, await Run(two)).Error);
         Assert.Equal("1=a 2=b 3=c", await States(_cluster));
+
+        var inline = $"{definition[..^1].Replace("orders", "other")},'Items':[{Row(6, "f")}]}}";
+        var mixed = await Run(Save("mixed.json", $"{Schema}\n{{'Items':[{Row(5, "e")}]}}\n{inline}"));
+        Assert.Contains("The table 'other' begins here", Exits(1, mixed).Error);
+        var pages = $"{{'Items':[{{'sk':7}}],'TableName':'orders'}}\n{{'Items':[{{'sk':8}}],'TableName':'other'}}";
+        Exits(1, await Run(Save("plain.json", pages), "--table", Orders, "--format", "plain-json"));
+        Assert.Equal("1=a 2=b 3=c 5=e 7=", await States(_cluster));
     }
 
     [Theory]

@@ -24,6 +24,8 @@ public sealed class ItemFileTests : IDisposable
     [InlineData($"{{\n  'Items': [\n    {A},\n    {B}\n  ],\n  'Count': 2,\n  'ConsumedCapacity': null\n}}\n", 3, 4)]
     [InlineData($"{{'Count':1,'Items':[{A}],'LastEvaluatedKey':{A}}}\n{{'Items':[{B}]}}\n{{'Items':[]}}", 1, 2)]
     [InlineData($"{{'Items':{{'L':[]}},'Item':{{'M':{{}}}},'id':{{'S':'a'}}}}\n{B}", 1, 2)]
+    [InlineData($"{{'Item':{{'S':'x'}},'Expected':{{'M':{{}}}},'TableName':{{'S':'t'}},'id':{{'S':'a'}}}}\n{B}", 1, 2)]
+    [InlineData($"{{'Items':[{A}],'TableName':'one'}}\n{{'Items':[{B}],'TableName':'one'}}", 1, 2)]
     public async Task Every_layout_and_encoding_gives_the_same_items(string text, int lineOfA, int lineOfB)
     {
         text = text.Replace('\'', '"');
@@ -44,6 +46,10 @@ public sealed class ItemFileTests : IDisposable
     [InlineData("{'id':{'S':'x'},}", "not valid JSON")]
     [InlineData("id,name", "not a JSON object")]
     [InlineData("{'id':'x'}", "'id' has no type")]
+    [InlineData($"{{'Item':{A},'ConditionExpression':'attribute_not_exists(id)'}}", "conditions")]
+    [InlineData($"{{'Expected':{{'id':{{'Exists':false}}}},'Item':{A}}}", "conditions")]
+    [InlineData($"{{'PutRequest':{{'Item':{A},'ConditionExpression':'attribute_not_exists(id)'}}}}", "conditions")]
+    [InlineData($"{{'Update':{{'Key':{A},'UpdateExpression':'REMOVE n'}}}}", "conditions or updates")]
     [InlineData("{'Item':{'id':{'S':'x'},'n':{'N':'1,5'}}}", "'n' is invalid")]
     [InlineData("{'id':{'S':'\\ud800'}}", "unpaired surrogate")]
     [InlineData("$ion_1_0 {Item:{id:'x'}}", "Amazon Ion")]
@@ -62,6 +68,50 @@ public sealed class ItemFileTests : IDisposable
     [InlineData($"{{\n'Items': [\n{A},\n{A}\n],\n'Count': two\n}}", 6)]
     public async Task An_error_in_an_indented_file_is_reported_with_its_own_line(string text, int line) =>
         Assert.StartsWith($"{line} This is not", (await Read(Encoding.UTF8.GetBytes(text.Replace('\'', '"'))))[^1]);
+
+    [Theory]
+    [InlineData($"{{'TableName':'other','KeySchema':[],'Items':[{B}]}}")]
+    [InlineData($"{{'Items':[{B}],'KeySchema':[],'TableName':'other'}}")]
+    [InlineData($"{{'Items':[{B}],'TableName':'other'}}")]
+    [InlineData($"{{'Items':[{B}],'Table':{{'TableName':'other'}}}}")]
+    [InlineData($"{{'TableName':'other'}}\n{B}")]
+    [InlineData($"[{{'TableName':'other','KeySchema':[]}},{B}]")]
+    public async Task No_item_of_a_second_table_is_read(string other)
+    {
+        foreach (var first in (string[])[A, $"{{'Items':[{A}],'TableName':'one'}}"])
+        {
+            Assert.Collection(
+                await Read(Encoding.UTF8.GetBytes($"{first}\n{other}".Replace('\'', '"'))),
+                static line => Assert.Equal("1 a", line),
+                static line => Assert.StartsWith("2 The table 'other' begins here", line));
+        }
+    }
+
+    [Theory]
+    [InlineData(",'ConsumedCapacity':{'TableName':'other'}}")]
+    [InlineData(",'TableName':other}")]
+    [InlineData(",'TableNa")]
+    public async Task The_end_of_a_page_decides_whether_its_items_are_read(string end)
+    {
+        var text = $"{{'TableName':'one','Items':[{A}]}}\n{{'Items':[\n{B},\n{B}]{end}";
+
+        Assert.Collection(
+            await Read(Encoding.UTF8.GetBytes(text.Replace('\'', '"'))),
+            static line => Assert.Equal("1 a", line),
+            static line => Assert.EndsWith("The file was not read from line 3 on.", line));
+    }
+
+    [Fact]
+    public async Task Items_that_exceed_the_memory_for_them_wait_for_their_tables_name_too()
+    {
+        var items = string.Join(",\n", Enumerable.Repeat(A[..^1].PadRight(1 << 20) + "}", 17));
+        var start = $"{{'TableName':'one','Items':[]}}\n{{'Items':[{items}],'TableName':".Replace('\'', '"');
+
+        Assert.Contains("'other' begins", Assert.Single(await Read(Encoding.UTF8.GetBytes(start + "\"other\"}"))));
+        Assert.Equal(
+            Enumerable.Range(2, 17).Select(static line => $"{line} a"),
+            await Read(Encoding.UTF8.GetBytes(start + "\"one\"}")));
+    }
 
     [Fact]
     public async Task Another_encoding_and_an_oversized_item_are_errors()
