@@ -320,6 +320,49 @@ public sealed class OffsiteCommandTests : TableCopyFixture
     }
 
     [Fact]
+    public async Task Pruning_names_the_buckets_and_table_backups_that_only_old_images_have()
+    {
+        await using var cluster = await StartCluster(data: "data");
+        await CreateFilled(cluster);
+        await Protect(cluster);
+        await Write(cluster, "notes", "ann", "old");
+        await UploadImage();
+
+        // Neither the first nor the last of the old images has these.
+        await Write(cluster, "carts", "ann", "milk");
+        var arn = (await Sdk(cluster).CreateBackupAsync(new() { TableName = Orders, BackupName = "monthly" }))
+            .BackupDetails.BackupArn;
+        await Eventually(async () => (await Sdk(cluster).DescribeBackupAsync(new() { BackupArn = arn }))
+            .BackupDescription.BackupDetails.BackupStatus == "AVAILABLE");
+        await UploadImage();
+        await Sdk(cluster).DeleteBackupAsync(new() { BackupArn = arn });
+        await Delete(cluster, "carts", "ann");
+        await UploadImage();
+        await Write(cluster, "notes", "ann", "new");
+        await UploadImage();
+
+        var before = ImageObjects();
+        string[] prune = ["prune", "--before", OffsiteCommit.Show(DateTimeOffset.UtcNow), "--force"];
+        var error = Exits(1, await OnStorage(prune)).Error;
+        Assert.Matches("the backup monthly .*--abandon-tables.* default/carts .*--abandon-buckets", error);
+        Assert.DoesNotMatch("notes|the table", error);
+        Assert.DoesNotContain("monthly", Exits(1, await OnStorage([.. prune, "--abandon-tables"])).Error);
+        Assert.DoesNotContain("carts", Exits(1, await OnStorage([.. prune, "--abandon-buckets"])).Error);
+        Assert.Equal(before, ImageObjects());
+
+        // A later image than the one that --before selects can have the copy too.
+        await Write(cluster, "carts", "ann", "milk");
+        await UploadImage();
+        Assert.Contains("Images: 3.", Exits(0, await OnStorage([.. prune, "--abandon-tables"])).Text);
+
+        async Task UploadImage() =>
+            Exits(0, await Run(cluster, "backup", "--all", "--to", PathOf("image"), "--offsite", Location));
+
+        string[] ImageObjects() => [.. Directory.GetDirectories(Location, "chunks", SearchOption.AllDirectories)
+            .SelectMany(Directory.GetFiles).Order(StringComparer.Ordinal)];
+    }
+
+    [Fact]
     public async Task An_image_with_the_last_copy_of_a_table_stays()
     {
         await using (var lost = await StartCluster(data: "lost"))

@@ -27,13 +27,13 @@ internal sealed class ImageComparison(OffsiteLocation location, string? keyFile,
             if (tables && await LackingTables(old, newer, replaced) is [_, ..] names)
                 errors.Add($"Only its image has {string.Join(", ", names)}. --abandon-tables gives them up.");
             if (buckets && await LackingBuckets(old, newer) is [_, ..] lacking)
-                errors.Add($"The newest image lacks keys of {string.Join(", ", lacking)}, or has other values. Copy "
-                    + "them and upload another image or, if they were changed on purpose, pass --abandon-buckets.");
+                errors.Add($"The newest image lacks keys of {TerminalText.Escape(string.Join(", ", lacking))}, or has "
+                    + "other values. Copy them and upload another image or, if they were changed on purpose, pass "
+                    + "--abandon-buckets.");
         }
         catch (Exception error) when (error is IOException and not ObjectStoreException or CommandFailure)
         {
-            errors.Add($"The images cannot be compared in {Path.GetTempPath()} (TMPDIR). {error.Message} "
-                + "--abandon-tables with --abandon-buckets skips the comparison.");
+            errors.Add(Explain(error));
         }
         finally
         {
@@ -41,8 +41,24 @@ internal sealed class ImageComparison(OffsiteLocation location, string? keyFile,
         }
 
         if (errors.Count > 0)
-            throw new CommandFailure(
-                ExitCode.Failure, TerminalText.Escape($"The timeline was not deleted. {string.Join(' ', errors)}"));
+            throw new CommandFailure(ExitCode.Failure, $"The timeline was not deleted. {string.Join(' ', errors)}");
+    }
+
+    /// <summary>Returns the message for an error that has prevented an image from being read.</summary>
+    public static string Explain(Exception error) => TerminalText.EscapeMessage(
+        $"The images cannot be compared in {Path.GetTempPath()} (TMPDIR). {error.Message} "
+        + "--abandon-tables with --abandon-buckets skips the comparison.");
+
+    public static string NameOf(TableDefinition table) =>
+        table.Archived is { } backup ? $"the backup {backup.Name}" : $"the table {table.Name}";
+
+    /// <summary>Returns the tables and the table backups in an image.</summary>
+    public static async Task<List<TableDefinition>> TablesIn(StoredTables image, CancellationToken cancel)
+    {
+        var tables = (await image.Archive(cancel)).FindAll(static table => table.IsBackup);
+        foreach (var name in await image.Tables(cancel))
+            if (await image.Describe(name, cancel) is { } table) tables.Add(table);
+        return tables;
     }
 
     // The versions of consistent keys and data types do not show descent across clusters.
@@ -67,19 +83,10 @@ internal sealed class ImageComparison(OffsiteLocation location, string? keyFile,
     // The tables of the last restore point have their own check.
     private async Task<List<string>> LackingTables(BackupSource old, BackupSource newer, ListedTimeline replaced)
     {
-        var kept = (await TablesIn(new(newer))).Select(static table => table.Id).ToHashSet();
+        var kept = (await TablesIn(new(newer), cancel)).Select(static table => table.Id).ToHashSet();
         if (replaced.Images[^1] - replaced.Newest < MaxPointGap)
             kept.UnionWith(replaced.Tables.Select(static table => table.Id));
-        return (await TablesIn(new(old))).FindAll(table => !kept.Contains(table.Id)).ConvertAll(
-            static table => table.Archived is { } backup ? $"the backup {backup.Name}" : $"the table {table.Name}");
-    }
-
-    private async Task<List<TableDefinition>> TablesIn(StoredTables image)
-    {
-        var tables = (await image.Archive(cancel)).FindAll(static table => table.IsBackup);
-        foreach (var name in await image.Tables(cancel))
-            if (await image.Describe(name, cancel) is { } table) tables.Add(table);
-        return tables;
+        return (await TablesIn(new(old), cancel)).FindAll(table => !kept.Contains(table.Id)).ConvertAll(NameOf);
     }
 
     private async Task<List<CopyBucket>> LackingBuckets(BackupSource old, BackupSource newer)

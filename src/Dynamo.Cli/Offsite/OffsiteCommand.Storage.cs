@@ -14,8 +14,16 @@ internal sealed partial class OffsiteCommand
 
     private readonly Option<bool> _abandon = new("--abandon-tables")
     {
-        Description = "Also give up the tables that only the deleted backups have.",
+        Description = "Also give up the tables and table backups that only the deleted backups have.",
     };
+
+    private readonly Option<bool> _abandonBuckets = new("--abandon-buckets")
+    {
+        Description = "Also give up the data of buckets that only the deleted images have.",
+    };
+
+    private readonly Option<FileInfo?> _storeKeys =
+        EncryptionCommands.KeyFileOption("The key file, if the nodes in the images are encrypted.");
 
     private DocumentedCommand List() => OnStorage(
         "list", "List the timelines, with their tables, restore points and images.", "", [_keyFile],
@@ -90,11 +98,9 @@ internal sealed partial class OffsiteCommand
     private DocumentedCommand Delete()
     {
         var force = new Option<bool>("--force") { Description = "Confirm that its backups are given up." };
-        var buckets = new Option<bool>("--abandon-buckets") { Description = "Also give up keys that only it has." };
-        var storeKeys = EncryptionCommands.KeyFileOption("The key file, if the nodes in the images are encrypted.");
         return OnStorage(
             "delete", "Delete a timeline that a newer one has replaced.", " --timeline 5f0c2a9be17d4c36 --force",
-            [_timeline, force, _abandon, buckets, _keyFile, storeKeys], async (parse, location, cancel) =>
+            [_timeline, force, _abandon, _abandonBuckets, _keyFile, _storeKeys], async (parse, location, cancel) =>
             {
                 if (parse.GetValue(_timeline) is not { } id || !parse.GetValue(force))
                     throw new CommandFailure(
@@ -125,8 +131,8 @@ internal sealed partial class OffsiteCommand
                 {
                     var newest = all.MaxBy(static other => other.Images.LastOrDefault())!.Id;
                     await replacement.RequireIntactImage(newest);
-                    await new ImageComparison(location, parse.KeyFile(storeKeys), cancel)
-                        .Require(old, newest, tables: !abandons, buckets: !parse.GetValue(buckets));
+                    await new ImageComparison(location, parse.KeyFile(_storeKeys), cancel)
+                        .Require(old, newest, tables: !abandons, buckets: !parse.GetValue(_abandonBuckets));
                 }
 
                 // A restore may have begun during the downloads.
@@ -148,7 +154,8 @@ internal sealed partial class OffsiteCommand
         };
         return OnStorage(
             "prune", "Delete old restore points and images, even if the storage is full.",
-            " --before 2026-05-04T00:00Z --force", [before, force, _abandon, _timeline, _keyFile],
+            " --before 2026-05-04T00:00Z --force",
+            [before, force, _abandon, _abandonBuckets, _timeline, _keyFile, _storeKeys],
             async (parse, location, cancel) =>
             {
                 if (!parse.GetValue(force))
@@ -160,7 +167,13 @@ internal sealed partial class OffsiteCommand
                     throw new CommandFailure(
                         ExitCode.Usage, $"--before is in the future. The time is now {OffsiteCommit.Show(now)}.");
                 var (timeline, time) = (await location.Open(parse.GetValue(_timeline), cancel), parse.GetValue(before));
-                var (points, images) = await OffsitePruning.Run(timeline, time!.Value, parse.GetValue(_abandon));
+                var copies = new LastCopies(timeline, parse.KeyFile(_storeKeys), cancel)
+                {
+                    ChecksTables = !parse.GetValue(_abandon),
+                    ChecksBuckets = !parse.GetValue(_abandonBuckets),
+                };
+                var (points, images) =
+                    await OffsitePruning.Run(timeline, time!.Value, !copies.ChecksTables, copies.Find);
                 return Print(parse, new { points, images }, $"Deleted restore points: {points}. Images: {images}.");
             });
     }
