@@ -1,5 +1,7 @@
 using System.Net;
 using System.Security.Authentication;
+using System.Text;
+using System.Text.RegularExpressions;
 using Amazon.Runtime;
 using Amazon.S3;
 using Dynamo.Platform;
@@ -7,8 +9,10 @@ using Dynamo.Platform;
 namespace Dynamo.DynamoDb;
 
 /// <summary>The SDK's client for the configured S3 server, with timeouts and error messages. Thread-safe.</summary>
-internal sealed class S3Connection : IDisposable
+internal sealed partial class S3Connection : IDisposable
 {
+    private const int MaxConfirmationBytes = 64 << 10;
+
     // A retry can succeed, although these have a status below 500.
     private static readonly string[] TransientCodes =
     [
@@ -56,7 +60,8 @@ internal sealed class S3Connection : IDisposable
         {
             cancel.ThrowIfCancellationRequested();
             var (fault, reason) = Explain(error, location.Bucket!);
-            throw new ObjectStoreException(fault, TerminalText.Escape($"Cannot {verb} {location}/{key}: {reason}"));
+            var message = TerminalText.EscapeMessage($"Cannot {verb} {location}/{key}: {reason}");
+            throw new ObjectStoreException(fault, message);
         }
     }
 
@@ -127,6 +132,33 @@ internal sealed class S3Connection : IDisposable
         };
     }
 
+    // Gateways report failures with status 200 too, which the SDK takes for a success.
+    private static async Task<HttpResponseMessage> Confirmed(
+        HttpMethod method, HttpResponseMessage response, CancellationToken cancel)
+    {
+        if (!response.IsSuccessStatusCode || (method != HttpMethod.Put && method != HttpMethod.Delete)) return response;
+        try
+        {
+            await response.Content.LoadIntoBufferAsync(MaxConfirmationBytes, cancel);
+            var body = Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(cancel));
+            var hasTag = response.Headers.NonValidated.TryGetValues("ETag", out var tag) && $"{tag}".Trim('"') != "";
+            var problem = ErrorBody().Match(body) is { Success: true } error ? $"the error {error.Groups[1]}".TrimEnd()
+                : body.Contains("<html", StringComparison.OrdinalIgnoreCase) ? "a web page"
+                : method == HttpMethod.Put && !hasTag ? "no ETag"
+                : null;
+            return problem is null ? response
+                : throw new InvalidDataException($"The response has status {(int)response.StatusCode}, but {problem}.");
+        }
+        catch
+        {
+            response.Dispose();
+            throw;
+        }
+    }
+
+    [GeneratedRegex(@"<Error\b(?:.*?<Code>\s*([\w.]{1,64}))?", RegexOptions.Singleline)]
+    private static partial Regex ErrorBody();
+
     private sealed class CurrentKey(S3Settings settings) : AWSCredentials
     {
         public override ImmutableCredentials GetCredentials()
@@ -156,7 +188,8 @@ internal sealed class S3Connection : IDisposable
                 && $".{url.Authority}".EndsWith($".{endpoint.Authority}", StringComparison.OrdinalIgnoreCase))
             {
                 var response = await base.SendAsync(request, cancellationToken);
-                if ((int)response.StatusCode is < 300 or >= 400) return response;
+                if ((int)response.StatusCode is < 300 or >= 400)
+                    return await Confirmed(request.Method, response, cancellationToken);
                 response.Dispose();
             }
 

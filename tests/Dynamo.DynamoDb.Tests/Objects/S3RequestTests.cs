@@ -32,7 +32,7 @@ public sealed class S3RequestTests : IAsyncLifetime
         {
             seen = http.Request.Headers.ToDictionary(h => h.Key.ToLowerInvariant(), h => h.Value.ToString());
             seen["path"] = http.Request.Path;
-            return http.Request.Body.CopyToAsync(Stream.Null);
+            return FlakyS3.Acknowledge(http, http.Request.Body);
         });
         await Open(server).Put("key", "abc"u8.ToArray(), default);
         Assert.Equal(("/bucket/prefix/key", "3"), (seen["path"], seen["content-length"]));
@@ -57,6 +57,28 @@ public sealed class S3RequestTests : IAsyncLifetime
         }));
         var error = await Assert.ThrowsAsync<ObjectStoreException>(() => store.Put("key", new byte[1], default));
         Assert.Equal(ObjectFault.NoSuchBucket, error.Fault);
+    }
+
+    [Theory]
+    [InlineData("PUT", "<Error><Code>InternalError</Code></Error>", false, "InternalError")]
+    [InlineData("PUT", "<?xml version='1.0'?>\n <Error><Code>SlowDown</Code></Error>", true, "SlowDown")]
+    [InlineData("PUT", "", false, "no ETag")]
+    [InlineData("DELETE", "<Error><Code>InternalError</Code></Error>", false, "InternalError")]
+    [InlineData("DELETE", "<!DOCTYPE html><html>Please sign in</html>", false, "a web page")]
+    public async Task Status_200_alone_does_not_confirm_a_change(string method, string body, bool hasTag, string reason)
+    {
+        var store = Open(await Serve(async http =>
+        {
+            if (hasTag) await FlakyS3.Acknowledge(http, http.Request.Body);
+            await http.Response.WriteAsync(
+                http.Request.Method == method ? body : "<ListBucketResult><Name>b</Name></ListBucketResult>");
+        }));
+
+        var error = await Assert.ThrowsAsync<ObjectStoreException>(
+            () => method == "PUT" ? store.Put("key", new byte[1], default) : store.Delete("key", default));
+
+        Assert.Equal(ObjectFault.Unavailable, error.Fault);
+        Assert.Contains(reason, error.Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -146,8 +168,10 @@ public sealed class S3RequestTests : IAsyncLifetime
     public async Task A_slow_transfer_finishes_and_a_silent_one_times_out()
     {
         var block = new byte[48 << 20];
+        byte[]? content = null;
         var store = Open(await Serve(async http =>
         {
+            if (http.Request.Method == "PUT") await FlakyS3.Acknowledge(http, new MemoryStream(content!));
             for (var i = 0; i < 2; i++)
             {
                 _time.Advance(S3IdleTimeout.Limit * 0.6);
@@ -155,7 +179,7 @@ public sealed class S3RequestTests : IAsyncLifetime
                 else if (http.Request.Path == "/bucket/prefix/slow") await http.Response.Body.WriteAsync(block);
             }
         }));
-        var content = await store.Get("slow", default);
+        content = await store.Get("slow", default);
         Assert.Equal(2 * block.Length, content!.Length);
         await store.Put("slow", content, default);
         var error = await Assert.ThrowsAsync<ObjectStoreException>(() => store.Get("silent", default));
@@ -169,7 +193,7 @@ public sealed class S3RequestTests : IAsyncLifetime
         var settings = await Serve(http =>
         {
             seen.Add(http.Request.Headers.Authorization.ToString().Split('=', '/')[1]);
-            return http.Request.Body.CopyToAsync(Stream.Null);
+            return FlakyS3.Acknowledge(http, http.Request.Body);
         });
         var store = Open(settings with { Reloaded = () => settings });
         await store.Put("key", new byte[1], default);

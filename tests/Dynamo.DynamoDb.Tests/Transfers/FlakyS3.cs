@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
+using System.Security.Cryptography;
 using Dynamo.Platform;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -14,6 +15,15 @@ internal sealed class FlakyS3(DirectoryStore bucket, int status, string code) : 
     private WebApplication? _server;
 
     public int Failures => _failed.Count;
+
+    /// <summary>Takes the first read of an object instead of failing it.</summary>
+    public RequestDelegate? FirstRead { get; init; }
+
+#pragma warning disable CA5351 // S3 prescribes MD5.
+    /// <summary>Gives an upload the response of S3, whose ETag is the MD5 of the content.</summary>
+    public static async Task Acknowledge(HttpContext http, Stream content) =>
+        http.Response.Headers.ETag = $"\"{Convert.ToHexStringLower(await MD5.HashDataAsync(content))}\"";
+#pragma warning restore CA5351
 
     public async Task<S3Settings> Start()
     {
@@ -33,12 +43,19 @@ internal sealed class FlakyS3(DirectoryStore bucket, int status, string code) : 
         var key = string.Join('/', request.Path.Value!.Split('/')[2..]);
         using var body = new MemoryStream();
         await request.Body.CopyToAsync(body);
-        if (_failed.TryAdd($"{request.Method} {key}", true))
+        var isFirst = _failed.TryAdd($"{request.Method} {key}", true);
+        if (isFirst && FirstRead is not null && key != "") await FirstRead(http);
+        else if (isFirst && FirstRead is null)
         {
             response.StatusCode = status;
             await response.WriteAsync($"<Error><Code>{code}</Code></Error>");
         }
-        else if (request.Method == "PUT") await bucket.Put(key, body.ToArray(), default);
+        else if (request.Method == "PUT")
+        {
+            await bucket.Put(key, body.ToArray(), default);
+            body.Position = 0;
+            await Acknowledge(http, body);
+        }
         else if (request.Method == "DELETE") await bucket.Delete(key, default);
         else if (key == "") await response.WriteAsync(await List($"{request.Query["prefix"]}"));
         else await response.Body.WriteAsync(await bucket.Get(key, default));
