@@ -188,6 +188,57 @@ public sealed class OffsiteFaultTests(ITestOutputHelper output)
         Task Prune() => OffsitePruning.Run(timeline, DateTimeOffset.MaxValue);
     });
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Deleting_its_tables_cancels_a_restore_that_waits_for_the_storage(bool isSlow) => Run(async () =>
+    {
+        await BackUpAndLose();
+        var reads = 0;
+        Bucket.Rejects = (_, key) => key.Contains(_leftId) && ++reads > 0 ? ObjectFault.Unavailable : null;
+        var canceled = Restore();
+        while (reads == 0) await _cluster.Delay(Minute / 600);
+        if (isSlow) Bucket.ExtraLatency = TimeSpan.FromSeconds(25);
+
+        await _operator.DeleteTables();
+        await _cluster.Delay(Minute / 6);
+
+        var stored = await Service.Store.Read(OffsiteRestoreState.Key);
+        Assert.Equal(OffsiteRestoreStage.Failed, StoredJson.Decode<OffsiteRestoreState>(stored!).Stage);
+        Assert.Contains("was deleted", (await canceled).Error);
+        Bucket.Rejects = static (_, _) => null;
+        Bucket.ExtraLatency = default;
+        Assert.Null((await Restore()).Error);
+        await Expect(All);
+    });
+
+    [Theory]
+    [InlineData("write", "-manifest-")]
+    [InlineData("write", null)]
+    [InlineData("read", null)]
+    public void Stopping_the_backups_interrupts_a_round_a_base_or_a_verification(string verb, string? name) =>
+        Run(async () =>
+        {
+            Bucket.Rejects = (action, key) =>
+            {
+                if (action != verb || !key.Contains(name ?? _leftId)) return null;
+                Bucket.ExtraLatency = TimeSpan.FromSeconds(25);
+                Bucket.DownUntil = long.MaxValue;
+
+                // A write has yet to meet the outage.
+                return verb == "read" ? ObjectFault.Unavailable : null;
+            };
+            await _operator.Start();
+            while (Bucket.DownUntil == 0) await _cluster.Delay(Minute / 600);
+
+            await _cluster.Insist("StopOffsite", new { });
+            await _cluster.Delay(Minute / 6);
+            var before = Bucket.Requests;
+            await _cluster.Delay(2 * Minute);
+
+            Assert.Equal(before, Bucket.Requests);
+        });
+
     [Fact]
     public void A_restore_works_with_read_only_credentials() => Run(async () =>
     {

@@ -48,7 +48,7 @@ internal sealed class TableCopy
             var helper = new TableCopy(service, listed, cancel);
             var joined = await helper.ReadState();
             TaskTotals? totals = null;
-            if (joined?.Scan is not null && (totals = await helper.Join(joined)) is null) return;
+            if (joined?.Scan is not null && (totals = await helper.TryJoin(joined)) is null) return;
             await JobClaim.Run(service.Store, TableStore.ClaimKey(Name, helper.Job.Id), async _ =>
             {
                 var state = await helper.ReadState();
@@ -81,6 +81,23 @@ internal sealed class TableCopy
     private async Task<TaskState?> ReadState() =>
         await _task.Read() is { } state && state.Subject == Job.Id ? state : null;
 
+    // Takes a step in another instance, whose token is canceled once the target has been deleted.
+    private Task<T> WhileWanted<T>(Func<TableCopy, Task<T>> step) => Interruption.Run(
+        _service.Time, async () => await IsWanted() ? null : new TaskSupersededException(),
+        token => step(new TableCopy(_service, _target, token)), _cancel);
+
+    private async Task<TaskTotals?> TryJoin(TaskState state)
+    {
+        try
+        {
+            return await WhileWanted(copy => copy.Join(state));
+        }
+        catch (TaskSupersededException)
+        {
+            return null;
+        }
+    }
+
     private Task<TaskTotals?> Join(TaskState state)
     {
         _state = state;
@@ -112,7 +129,7 @@ internal sealed class TableCopy
     {
         try
         {
-            if (!await TryFill(state, totals)) return true;
+            if (!await WhileWanted(copy => copy.TryFill(state, totals))) return true;
         }
         catch (TaskSupersededException)
         {

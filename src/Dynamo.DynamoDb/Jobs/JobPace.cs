@@ -41,7 +41,7 @@ internal sealed class JobPace(TableStore store, int pauseRatio)
         Worked += page;
         var needed = ratio == Routine || store.Headroom is not { } headroom ? ratio : (1 / headroom.Share) - 1;
         var pause = store.AreClientsActive ? page * Math.Min(ratio, needed) : TimeSpan.Zero;
-        await Task.Delay(pause < MaxPause ? pause : MaxPause, store.Time, cancel);
+        await RetryLoop.Pause(store.Time, pause < MaxPause ? pause : MaxPause, cancel);
         _pageStartedAt = store.Time.GetTimestamp();
     }
 }

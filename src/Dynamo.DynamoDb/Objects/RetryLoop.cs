@@ -8,6 +8,12 @@ internal static class RetryLoop
 
     private const int MinAttempts = 3, DelayStepMs = 100, MaxDelayMs = 1000;
 
+    /// <summary>Waits briefly. A canceled delay would resume on the thread pool, outside the simulator.</summary>
+    public static Task Pause(TimeProvider time, TimeSpan pause, CancellationToken cancel) =>
+        cancel.IsCancellationRequested
+            ? Task.FromCanceled(cancel)
+            : Task.Delay(pause, time, CancellationToken.None).WaitAsync(cancel);
+
     /// <summary>Returns the first result of a request.</summary>
     /// <param name="time">The clock.</param>
     /// <param name="request">The request.</param>
@@ -27,7 +33,7 @@ internal static class RetryLoop
             catch (Exception error)
                 when (limitOf(error) is { } limit && (attempt < MinAttempts || time.GetElapsedTime(startedAt) < limit))
             {
-                await Task.Delay(TimeSpan.FromMilliseconds(Math.Min(attempt * DelayStepMs, MaxDelayMs)), time, cancel);
+                await Pause(time, TimeSpan.FromMilliseconds(Math.Min(attempt * DelayStepMs, MaxDelayMs)), cancel);
             }
         }
     }

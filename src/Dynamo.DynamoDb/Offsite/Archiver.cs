@@ -21,7 +21,13 @@ internal sealed class Archiver(DynamoDbService service)
     /// <summary>Runs or skips a round. Its error is also stored in the state, where it stops the other jobs.</summary>
     public async Task Run(CancellationToken cancel)
     {
-        if (await Offsite.ReadState() is not { } state || await TrySkip(state, cancel)) return;
+        if (await Offsite.ReadState() is { } state)
+            await Interruption.Run(service.Time, Offsite.WhyStopped(state), token => Run(state, token), cancel);
+    }
+
+    private async Task Run(OffsiteState state, CancellationToken cancel)
+    {
+        if (await TrySkip(state, cancel)) return;
         try
         {
             var timeline = await Offsite.OpenOwn(state, cancel);

@@ -28,9 +28,16 @@ internal sealed record BaseScan(string TimelineId, string Table, long Round)
     public static async Task<bool> Run(DynamoDbService service, CancellationToken cancel)
     {
         // The scans are read first, or a newer one could be taken for obsolete.
+        var stored = await List(service.Store);
+        return await service.Offsite.ReadState() is { Error: null } state && (stored is not [] || state.WantsBases)
+            && await Interruption.Run(
+                service.Time, service.Offsite.WhyStopped(state), token => Run(service, state, stored, token), cancel);
+    }
+
+    private static async Task<bool> Run(
+        DynamoDbService service, OffsiteState state, List<BaseScan> stored, CancellationToken cancel)
+    {
         var (offsite, store) = (service.Offsite, service.Store);
-        var stored = await List(store);
-        if (await offsite.ReadState() is not { Error: null } state || (stored is [] && !state.WantsBases)) return false;
         var timeline = await offsite.OpenOwn(state, cancel);
         if (await offsite.ReadRound(state, timeline) is not { } round) return false;
         List<BaseScan> wanted =

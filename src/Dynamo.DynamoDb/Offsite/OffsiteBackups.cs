@@ -41,6 +41,10 @@ internal sealed class OffsiteBackups(DynamoDbService service)
     public async Task<OffsiteState?> ReadState() =>
         await OffsiteState.Read(Store) is { IsStopped: false } state ? state : null;
 
+    /// <summary>Returns the check for an <see cref="Interruption"/> of work on a timeline.</summary>
+    public Func<Task<Exception?>> WhyStopped(OffsiteState state) => async () =>
+        (await ReadState())?.Timeline == state.Timeline ? null : new TaskSupersededException();
+
     /// <summary>Returns the extent of an unused log, for its generation and its trusted time.</summary>
     public async Task<LogExtent> ReadClock()
     {

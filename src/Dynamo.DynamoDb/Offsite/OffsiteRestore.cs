@@ -1,7 +1,7 @@
 namespace Dynamo.DynamoDb;
 
 /// <summary>One attempt to continue a restore. All tables are loaded together, because they share objects.</summary>
-internal sealed class OffsiteRestore(DynamoDbService service, TableStore store, Found stored, CancellationToken cancel)
+internal sealed class OffsiteRestore(DynamoDbService service, TableStore store, Found stored, CancellationToken stop)
 {
     private const int MaxBufferedBytes = 32 << 20;
 
@@ -13,7 +13,7 @@ internal sealed class OffsiteRestore(DynamoDbService service, TableStore store, 
 
     private Catalog Catalog => service.Catalog;
 
-    private RestoreHold Hold => field ??= new(service, _state, cancel);
+    private RestoreHold Hold => field ??= new(service, _state);
 
     /// <summary>Continues the restore, if there is one. Returns whether it is unfinished.</summary>
     public static async Task<bool> Run(DynamoDbService service, CancellationToken cancel)
@@ -28,7 +28,8 @@ internal sealed class OffsiteRestore(DynamoDbService service, TableStore store, 
     {
         try
         {
-            if (_state.Stage != OffsiteRestoreStage.Discarding) await Fill();
+            if (_state.Stage != OffsiteRestoreStage.Discarding)
+                await Interruption.Run(service.Time, WhyCanceled, Fill, stop);
         }
         catch (OffsiteException error)
         {
@@ -43,22 +44,30 @@ internal sealed class OffsiteRestore(DynamoDbService service, TableStore store, 
         if (_state.Stage != OffsiteRestoreStage.Discarding) return;
         await DiscardExcept([]);
         await Save(_state with { Stage = OffsiteRestoreStage.Failed });
-        await Hold.Release();
+        await Hold.Release(stop);
     }
 
-    private async Task Fill()
+    private async Task<Exception?> WhyCanceled()
     {
-        // A restore can be canceled even while the storage is unreachable.
-        if (_state.Stage == OffsiteRestoreStage.Loading && (await Catalog.List())
-            .Count(table => !table.IsDeleting && table.Filling?.Id == _state.Request.Id) < _state.Tables)
-            throw new OffsiteException("One of its tables was deleted, or another has taken its name.");
-        var timeline = await Open();
-        await Hold.Renew();
+        if (_state is not { Stage: OffsiteRestoreStage.Loading, Tables: var wanted }) return null;
+        var left = (await Catalog.List()).Count(table => !table.IsDeleting && table.Filling?.Id == _state.Request.Id);
+
+        // The tables may have been activated during the listing.
+        return left < wanted && _state.Stage == OffsiteRestoreStage.Loading
+            ? new OffsiteException("One of its tables was deleted, or another has taken its name.")
+            : null;
+    }
+
+    private async Task Fill(CancellationToken cancel)
+    {
+        if (await WhyCanceled() is { } reason) throw reason;
+        var timeline = await Open(cancel);
+        await Hold.Renew(cancel);
         OffsitePoint? point = null;
         try
         {
             point = await OffsitePoint.Read(timeline, _state.Commit);
-            await Fill(timeline, point);
+            await Restore(timeline, point, cancel);
         }
         catch (DamagedObjectException damage)
         {
@@ -103,7 +112,7 @@ internal sealed class OffsiteRestore(DynamoDbService service, TableStore store, 
         where head is not null
         select new RestoreStep(long.MaxValue, head, [id]);
 
-    private async Task Fill(Timeline timeline, OffsitePoint point)
+    private async Task Restore(Timeline timeline, OffsitePoint point, CancellationToken cancel)
     {
         var isRetry = _state.Error is not null;
         _targets = _state.TargetsIn(point.Round);
@@ -121,16 +130,16 @@ internal sealed class OffsiteRestore(DynamoDbService service, TableStore store, 
 
         await CheckTargets();
         if (_state.Damaged is not null) await DiscardExcept([.. _targets.Values.Select(static table => table.Id)]);
-        if (_state.Stage == OffsiteRestoreStage.Loading) await Load(timeline, point, isRetry);
+        if (_state.Stage == OffsiteRestoreStage.Loading) await Load(timeline, point, isRetry, cancel);
         if (_state.Stage != OffsiteRestoreStage.Activating) return;
         foreach (var (id, target) in _targets) await Activate(target, point.Round.Tables[id].Decode());
-        await Hold.Release();
+        await Hold.Release(stop);
         await Save(_state with { Stage = OffsiteRestoreStage.Done });
         service.Jobs.Wake();
     }
 
     // A wrong key file or location on this node can be fixed, so the tables stay.
-    private async Task<Timeline> Open()
+    private async Task<Timeline> Open(CancellationToken cancel)
     {
         try
         {
@@ -142,7 +151,7 @@ internal sealed class OffsiteRestore(DynamoDbService service, TableStore store, 
         }
     }
 
-    private async Task Load(Timeline timeline, OffsitePoint point, bool isRetry)
+    private async Task Load(Timeline timeline, OffsitePoint point, bool isRetry, CancellationToken cancel)
     {
         var tables = point.Round.Tables;
         var isSkipped = await point.FindSkipped(timeline);
@@ -156,7 +165,7 @@ internal sealed class OffsiteRestore(DynamoDbService service, TableStore store, 
         while (step < steps.Count)
         {
             var (round, name) = (steps[step].Round, next ?? steps[step].Name);
-            (var rows, next) = await Read(timeline, name, steps[step]);
+            (var rows, next) = await Read(timeline, name, steps[step], cancel);
             if (next is null) step++;
             foreach (var row in rows)
             {
@@ -170,9 +179,9 @@ internal sealed class OffsiteRestore(DynamoDbService service, TableStore store, 
             }
 
             if (step < steps.Count && bytes < MaxBufferedBytes && count < 4 * store.Limits.SmallTableItems) continue;
-            await Flush(writers.Values);
+            await Flush(writers.Values, cancel);
             await Save(_state with { Step = step, NextObject = next, Rows = _state.Rows + count });
-            await Hold.Renew();
+            await Hold.Renew(cancel);
             (count, bytes) = (0, 0);
 
             // The job counts as failing until a step ends.
@@ -182,7 +191,8 @@ internal sealed class OffsiteRestore(DynamoDbService service, TableStore store, 
         await Save(_state with { Stage = OffsiteRestoreStage.Activating });
     }
 
-    private async Task<(List<PackedRow> Rows, string? Previous)> Read(Timeline timeline, string name, RestoreStep step)
+    private async Task<(List<PackedRow> Rows, string? Previous)> Read(
+        Timeline timeline, string name, RestoreStep step, CancellationToken cancel)
     {
         try
         {
@@ -195,7 +205,7 @@ internal sealed class OffsiteRestore(DynamoDbService service, TableStore store, 
         }
     }
 
-    private async Task Flush(IEnumerable<ItemBatches> writers)
+    private async Task Flush(IEnumerable<ItemBatches> writers, CancellationToken cancel)
     {
         var pace = new JobPace(store, JobPace.Prompt);
         var guard = new WriteGuard(OffsiteRestoreState.Key, _version);

@@ -5,13 +5,21 @@ internal static class OffsiteRetention
 {
     public static async Task Run(DynamoDbService service, CancellationToken cancel)
     {
-        var (offsite, store, now) = (service.Offsite, service.Store, service.Time.GetUtcNow());
+        var (offsite, now) = (service.Offsite, service.Time.GetUtcNow());
         if (await offsite.ReadState() is not { Error: null, Point.Kind: PointKind.Complete } state
             || (state is { UnverifiedRound: 0, Damage: null }
                 && (now - state.VerifiedAt)?.Duration() < offsite.Settings.BaseEvery)) return;
+        await Interruption.Run(
+            service.Time, offsite.WhyStopped(state), token => VerifyAndExpire(service, state, now, token), cancel);
+    }
+
+    private static async Task VerifyAndExpire(
+        DynamoDbService service, OffsiteState state, DateTimeOffset now, CancellationToken cancel)
+    {
+        var (offsite, store, newest) = (service.Offsite, service.Store, state.Point!);
         var timeline = await offsite.OpenOwn(state, cancel);
         if (state.Damage is not null && !await HasNewBases(timeline, state)) return;
-        if ((await OffsiteVerifier.Run(timeline, [state.Point])).Damage.Min is { } damage)
+        if ((await OffsiteVerifier.Run(timeline, [newest])).Damage.Min is { } damage)
         {
             damage += " New bases are being uploaded.";
             await state.Change(store, old => old with { Damage = damage, DamagedRound = old.Commit!.Round + 1 });
@@ -25,9 +33,9 @@ internal static class OffsiteRetention
             Damage = null,
             ExpiryError = null,
             VerifiedAt = now,
-            UnverifiedRound = old.UnverifiedRound < state.Point.Round ? 0 : old.UnverifiedRound,
+            UnverifiedRound = old.UnverifiedRound < newest.Round ? 0 : old.UnverifiedRound,
         });
-        await timeline.RepairCopies((await OffsitePoint.Read(timeline, state.Point)).Round.Manifest.Snapshot);
+        await timeline.RepairCopies((await OffsitePoint.Read(timeline, newest)).Round.Manifest.Snapshot);
         if (offsite.Settings.Retention is not { } own || verified.Retention is not { } stored
             || (await store.Read(OffsiteRestoreState.Key) is { } restore
                 && !StoredJson.Decode<OffsiteRestoreState>(restore).HasEnded())) return;
@@ -36,17 +44,17 @@ internal static class OffsiteRetention
         try
         {
             var points = OffsitePoint.Among(await timeline.ListCommits());
-            if (FirstRetained(service, points, state.Point, retention) is { } first
+            if (FirstRetained(service, points, newest, retention) is { } first
                 && await RestoreHold.Find(timeline, first.Round) is null)
             {
-                Invariant.Holds(first.Round < state.Point.Round, "Retention keeps the verified restore point.");
+                Invariant.Holds(first.Round < newest.Round, "Retention keeps the verified restore point.");
                 var round = (await OffsitePoint.Read(timeline, first)).Round;
                 await timeline.RetainFrom(first.Round);
                 await DeleteBefore(timeline, round);
             }
 
             // A restore that ends, or a hold that it leaves behind, delays retention by less than this.
-            if (FirstRetained(service, points, state.Point, retention + (3 * RestoreHold.Lifetime)) is { } overdue
+            if (FirstRetained(service, points, newest, retention + (3 * RestoreHold.Lifetime)) is { } overdue
                 && await RestoreHold.Find(timeline, overdue.Round) is { } hold)
             {
                 var message = $"Old backups do not expire. Finish or cancel the restore that writes the object {hold}.";

@@ -4,7 +4,7 @@ namespace Dynamo.DynamoDb;
 
 /// <summary>An empty object that keeps commands and other clusters from deleting a running restore's point.</summary>
 /// <remarks>A restore must work on full or read-only storage, so it continues if it cannot write the hold.</remarks>
-internal sealed class RestoreHold(DynamoDbService service, OffsiteRestoreState restore, CancellationToken cancel)
+internal sealed class RestoreHold(DynamoDbService service, OffsiteRestoreState restore)
 {
     public const string Prefix = "holds/";
 
@@ -30,14 +30,14 @@ internal sealed class RestoreHold(DynamoDbService service, OffsiteRestoreState r
                 + $"it or, if its cluster is gone, delete the object {key}.");
     }
 
-    public async Task Renew()
+    public async Task Renew(CancellationToken cancel)
     {
         if (_renewedAt is { } at && service.Time.GetElapsedTime(at) < RenewEvery) return;
         await Try(store => store.Put(Key, Array.Empty<byte>(), cancel));
         _renewedAt = service.Time.GetTimestamp();
     }
 
-    public Task Release() => Try(store => store.Delete(Key, cancel));
+    public Task Release(CancellationToken cancel) => Try(store => store.Delete(Key, cancel));
 
     private static long? RoundOf(string name) =>
         long.TryParse(name.Split('/', '-')[1], CultureInfo.InvariantCulture, out var round) ? round : null;

@@ -1,7 +1,7 @@
 namespace Dynamo.DynamoDb;
 
 /// <summary>One node's turn at a transfer. It ends when another node changes the record.</summary>
-internal sealed class TransferAttempt(DynamoDbService service, TransferRecord record, CancellationToken cancel)
+internal sealed class TransferAttempt(DynamoDbService service, TransferRecord record)
 {
     private readonly JobPace _pace = new(service.Store, JobPace.Prompt);
 
@@ -9,10 +9,21 @@ internal sealed class TransferAttempt(DynamoDbService service, TransferRecord re
 
     public TransferStore Store { get; } = new(service.Store);
 
-    public CancellationToken Cancel => cancel;
+    public CancellationToken Cancel { get; private set; }
 
     /// <summary>The record as it was last stored.</summary>
     public TransferRecord Record { get; private set; } = record;
+
+    /// <summary>Runs the work on the target until it ends, or the target is deleted.</summary>
+    /// <exception cref="TaskAbandonedException">The target is gone.</exception>
+    public Task<T> Run<T>(Func<TableDefinition, Task<T>> work, CancellationToken cancel) => Interruption.Run(
+        service.Time, async () => await FindTarget() is null ? Abandoned() : null,
+        async token =>
+        {
+            Cancel = token;
+            return await work(await ReadTarget());
+        },
+        cancel);
 
     /// <summary>Opens the transfer's location. A node without the setting leaves the work to the others.</summary>
     public IObjectStore Open(S3Headers headers) => service.Objects.S3 is not null
@@ -56,11 +67,11 @@ internal sealed class TransferAttempt(DynamoDbService service, TransferRecord re
 
     /// <summary>Writes items, which take effect only while the record is unchanged.</summary>
     public Task Flush(ItemBatches items) =>
-        items.Flush(() => new WriteGuard(TransferStore.KeyOf(Record.Name), Record.Context), EndPage, cancel);
+        items.Flush(() => new WriteGuard(TransferStore.KeyOf(Record.Name), Record.Context), EndPage, Cancel);
 
     /// <summary>Yields to clients.</summary>
-    public Task EndPage() => _pace.EndPage(cancel);
+    public Task EndPage() => _pace.EndPage(Cancel);
 
     /// <inheritdoc cref="JobRunner.Retry"/>
-    public Task<T> Retry<T>(Func<Task<T>> request) => service.Jobs.Retry(request, cancel);
+    public Task<T> Retry<T>(Func<Task<T>> request) => service.Jobs.Retry(request, Cancel);
 }

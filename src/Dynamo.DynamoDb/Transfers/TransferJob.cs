@@ -41,8 +41,8 @@ internal sealed class TransferJob(DynamoDbService service) : Job("An export or i
         if (record is { Result: null })
         {
             // The new version stops the writes of every earlier attempt, and storing the result stops this one's.
-            var attempt = new TransferAttempt(service, await _store.Write(record), cancel);
-            if (await Attempt(attempt) is not { } result) return;
+            var attempt = new TransferAttempt(service, await _store.Write(record));
+            if (await Attempt(attempt, cancel) is not { } result) return;
             record = await _store.Write(attempt.Record with { Result = result });
 
             // The errors of items quote their values, which do not belong in a log.
@@ -61,15 +61,14 @@ internal sealed class TransferJob(DynamoDbService service) : Job("An export or i
     }
 
     // Returns null while an export waits for its backup.
-    private async Task<TransferResult?> Attempt(TransferAttempt attempt)
+    private async Task<TransferResult?> Attempt(TransferAttempt attempt, CancellationToken cancel)
     {
         var isImport = attempt.Record.Kind == TransferRecord.Import;
         try
         {
-            var target = await attempt.ReadTarget();
             return isImport
-                ? await new ImportRun(attempt, target).Run()
-                : await new ExportRun(attempt, target).Run();
+                ? await attempt.Run(target => new ImportRun(attempt, target).Run(), cancel)
+                : await attempt.Run(target => new ExportRun(attempt, target).Run(), cancel);
         }
         catch (ObjectStoreException error)
         {

@@ -44,7 +44,7 @@ internal sealed class SimulatedBucket(TableCluster cluster)
     /// <summary>Returns a process's access, or for null, access without delays and random faults.</summary>
     public ObjectStorage Connect(TimeProvider? time) => new Connection(this, time) { Offsite = Settings };
 
-    private async Task Request(TimeProvider? time, Action? write = null)
+    private async Task Request(TimeProvider? time, Action? write, CancellationToken cancel)
     {
         if (time is null)
         {
@@ -53,7 +53,7 @@ internal sealed class SimulatedBucket(TableCluster cluster)
         }
 
         Requests++;
-        await Task.Delay(ExtraLatency + TimeSpan.FromMilliseconds(1 + cluster.Random.Below(20)), time);
+        await RetryLoop.Pause(time, ExtraLatency + TimeSpan.FromMilliseconds(1 + cluster.Random.Below(20)), cancel);
         Mutant?.OnRequest(this, cluster.Now);
         if (cluster.Now < DownUntil || cluster.Random.Chance(FaultRate))
         {
@@ -93,18 +93,21 @@ internal sealed class SimulatedBucket(TableCluster cluster)
         public async Task Put(string key, ReadOnlyMemory<byte> content, CancellationToken cancel)
         {
             bucket.Admit("write", key);
-            await bucket.Request(time, () => bucket.Store(key, content.ToArray()));
+            await bucket.Request(time, () => bucket.Store(key, content.ToArray()), cancel);
         }
 
-        public Task Delete(string key, CancellationToken cancel) => bucket.Request(time, () =>
-        {
-            bucket.Objects.Remove(key);
-            bucket.Mutant?.OnDelete(bucket, key);
-        });
+        public Task Delete(string key, CancellationToken cancel) => bucket.Request(
+            time,
+            () =>
+            {
+                bucket.Objects.Remove(key);
+                bucket.Mutant?.OnDelete(bucket, key);
+            },
+            cancel);
 
         public async Task<byte[]?> Get(string key, CancellationToken cancel)
         {
-            await bucket.Request(time);
+            await bucket.Request(time, null, cancel);
             bucket.Admit("read", key);
             if (time is null || !bucket.Misreads(key)) return bucket.Objects.GetValueOrDefault(key).Content;
             return bucket.Cluster.Random.Chance(0.5) ? null : "<html>Please wait</html>"u8.ToArray();
@@ -116,7 +119,7 @@ internal sealed class SimulatedBucket(TableCluster cluster)
         public async IAsyncEnumerable<StoredObject> List(
             string prefix, [EnumeratorCancellation] CancellationToken cancel)
         {
-            await bucket.Request(time);
+            await bucket.Request(time, null, cancel);
             var listed = bucket.Objects.Where(stored => stored.Key.StartsWith(prefix, StringComparison.Ordinal))
                 .OrderBy(stored => bucket.SortsListings ? 0 : StableHash.Of(stored.Key)).ToList();
             foreach (var (key, found) in listed)

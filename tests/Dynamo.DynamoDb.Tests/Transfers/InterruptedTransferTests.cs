@@ -5,6 +5,7 @@ using Dynamo.Core;
 using Dynamo.Http;
 using Dynamo.Platform;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Dynamo.DynamoDb.Tests;
 
@@ -15,6 +16,7 @@ public sealed class InterruptedTransferTests : RecoveryTest, IDisposable
     private readonly INodePort _port;
     private readonly DirectoryStore _bucket;
     private S3Settings? _s3;
+    private TimeProvider _s3Time = TimeProvider.System;
 
     public InterruptedTransferTests(SweptNode node)
         : base(node)
@@ -125,6 +127,7 @@ public sealed class InterruptedTransferTests : RecoveryTest, IDisposable
     [Theory]
     [InlineData(400, "ExpiredToken", TransferRecord.Export)]
     [InlineData(400, "ExpiredToken", TransferRecord.Import)]
+    [InlineData(200, "InternalError", TransferRecord.Export)]
     [InlineData(409, "OperationAborted", TransferRecord.Export)]
     [InlineData(409, "OperationAborted", TransferRecord.Import)]
     public async Task A_transfer_survives_a_transient_S3_error(int status, string code, string kind)
@@ -162,6 +165,48 @@ public sealed class InterruptedTransferTests : RecoveryTest, IDisposable
 
             return await Describe(arn);
         }
+    }
+
+    [Fact]
+    public async Task Deleting_its_table_cancels_an_import_whose_storage_does_not_respond()
+    {
+        var (arn, table) = await Import(Lines);
+        await using var server = new FlakyS3(_bucket, 0, "")
+        {
+            FirstRead = async http =>
+            {
+                await Call("DeleteTable", $"'TableName':'{table}'");
+                await Task.Delay(Timeout.Infinite, http.RequestAborted);
+            },
+        };
+        _s3 = await server.Start();
+        _s3Time = new FakeTimeProvider();
+
+        await Run(arn).WaitAsync(DefaultLimit);
+
+        Assert.Equal("CANCELLED", (await Describe(arn)).Text("ImportStatus"));
+    }
+
+    [Fact]
+    public async Task Deleting_its_table_cancels_a_restore_that_retries_a_scan()
+    {
+        var (source, target) = (await RecoverableTable(), TestCluster.NewTableName());
+        await Call(
+            "RestoreTableToPointInTime",
+            $"'SourceTableName':'{source}','TargetTableName':'{target}','UseLatestRestorableTime':true");
+        var deletion = new Lazy<Task>(() => Call("DeleteTable", $"'TableName':'{target}'"));
+        var port = SweptNode.Intercept(_port, async request =>
+        {
+            if (request is not ScanRequest) return null;
+            await deletion.Value;
+            return new NotReady("The node is stopping.");
+        });
+
+        // Exhausted retries would throw.
+        await TableCopy.Run(ServiceOn(port), await Catalog.Describe(target), default);
+
+        Assert.True(deletion.IsValueCreated);
+        Assert.Empty((await Catalog.Describe(source)).Holds);
     }
 
     [Fact]
@@ -284,7 +329,7 @@ public sealed class InterruptedTransferTests : RecoveryTest, IDisposable
     private DynamoDbService ServiceOn(INodePort port, TimeSpan ahead = default) =>
         new(port, new FastClock(ahead), NullLogger.Instance, InterceptedNode.Timeout)
         {
-            Objects = new ObjectStorage(_s3 ?? new S3Settings(new Uri(_root.FullName)), TimeProvider.System),
+            Objects = new ObjectStorage(_s3 ?? new S3Settings(new Uri(_root.FullName)), _s3Time),
             Store = { Limits = new JobLimits(PageSize: 5, SmallTableItems: 1) },
         };
 
