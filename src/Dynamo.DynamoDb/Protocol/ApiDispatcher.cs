@@ -32,7 +32,7 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
         service.Node.RunCall(() => Route(context), IsShort(context.Request));
 
     private static bool IsShort(HttpRequest request) =>
-        request is { Method: "POST", ContentLength: <= MaxShortBodyBytes }
+        request is { Method: "POST", ContentLength: <= MaxShortBodyBytes, Headers.ContentEncoding.Count: 0 }
         && ApiOperations.Find(request.Headers["X-Amz-Target"].ToString())?.Name
             is "GetItem" or "PutItem" or "UpdateItem" or "DeleteItem";
 
@@ -108,6 +108,7 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
             if (operation is null) throw ApiOperation.Unknown(target);
             var authorization = grant is not null ? new Authorization(grant, operation)
                 : keys is not null ? new Authorization(keys, operation) : null;
+            body = bodies.Decode(body);
             json = RequestJson.Parse(body);
             request = new RequestReader(json.RootElement) { Authorization = authorization, Usage = new CallUsage() };
             var routed = Forwarding.Route(operation, service.Region, http.Request.Headers.Authorization);

@@ -22,15 +22,18 @@ internal sealed class CallBodies(HttpContext http, TableAdmission admission, Tim
         try
         {
             return await BodyReader.Read(http.Request, maxRequestBytes, TryGrowTo, default).ConfigureAwait(false)
-                ?? throw (_isThrottled
-                    ? ByteBudget.Rejection()
-                    : new ApiException("ValidationException", $"Request size exceeded {maxRequestBytes} bytes", 413));
+                ?? throw TooLarge();
         }
         catch (Exception ex) when (ex is IOException or ConnectionAbortedException or OperationCanceledException)
         {
             throw ApiException.Serialization(BodyReader.TruncatedBodyMessage);
         }
     }
+
+    /// <summary>Returns the content of the received body, which counts in addition if it was compressed.</summary>
+    public byte[] Decode(byte[] body) => !GzipBody.IsUsedBy(http.Request) ? body
+        : GzipBody.Decompress(body, maxRequestBytes, size => TryGrowTo(Math.Max(_requestBytes, body.Length + size)))
+            ?? throw TooLarge();
 
     /// <summary>Sends the response. One to another region is not counted, as its link may be slow for long.</summary>
     public async ValueTask Send(ReadOnlyMemory<byte> body, bool isToRegion)
@@ -66,6 +69,10 @@ internal sealed class CallBodies(HttpContext http, TableAdmission admission, Tim
             if (_responseBytes > 0 && admission.ItemBytes.IsCongested) http.Abort();
         }
     }
+
+    private ApiException TooLarge() => _isThrottled
+        ? ByteBudget.Rejection()
+        : new ApiException("ValidationException", $"Request size exceeded {maxRequestBytes} bytes", 413);
 
     private bool TryGrowTo(int size)
     {

@@ -1,0 +1,60 @@
+using System.IO.Compression;
+using Microsoft.AspNetCore.Http;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>Decodes request bodies with <c>Content-Encoding: gzip</c>.</summary>
+internal static class GzipBody
+{
+    private const int InitialBytes = 4096;
+
+    private static ReadOnlySpan<byte> Probe => "the end of the body"u8;
+
+    /// <summary>Returns whether a request's body is compressed.</summary>
+    /// <exception cref="ApiException">It has another encoding.</exception>
+    public static bool IsUsedBy(HttpRequest request)
+    {
+        if (request.Headers.ContentEncoding.Count == 0) return false;
+        var header = request.Headers.ContentEncoding.ToString();
+        var names = header.ToUpperInvariant().Split(',', StringSplitOptions.TrimEntries);
+        return Array.FindAll(names, static name => name is not ("" or "IDENTITY")) switch
+        {
+            [] => false,
+            ["GZIP" or "X-GZIP"] => true,
+            _ => throw new ApiException(
+                "ValidationException",
+                $"The Content-Encoding {header} is not supported. Use gzip, or no compression.", 415),
+        };
+    }
+
+    /// <summary>Returns the content, or null once it exceeds a limit or its buffer may not grow to a size.</summary>
+    /// <exception cref="ApiException">The data is not gzip, or is damaged or incomplete.</exception>
+    public static byte[]? Decompress(byte[] body, int limit, Func<int, bool> mayGrowTo)
+    {
+        // GZipStream ignores truncation, but it decodes another member only after a whole one.
+        using var input = new MemoryStream(body.Length + InitialBytes);
+        input.Write(body);
+        using (var encoder = new GZipStream(input, CompressionLevel.Fastest, leaveOpen: true)) encoder.Write(Probe);
+        input.Position = 0;
+        using var gzip = new GZipStream(input, CompressionMode.Decompress);
+        var (content, length, excess) = (new byte[InitialBytes], 0, limit + Probe.Length + 1);
+        try
+        {
+            while (gzip.Read(content.AsSpan(length)) is > 0 and var count)
+            {
+                if ((length += count) < content.Length) continue;
+                var size = Math.Min(2 * length, excess);
+                if (length == excess || !mayGrowTo(size)) return null;
+                Array.Resize(ref content, size);
+            }
+        }
+        catch (InvalidDataException)
+        {
+            length = 0;
+        }
+
+        return content.AsSpan(0, length).EndsWith(Probe) && body.Length > 0
+            ? content[..(length - Probe.Length)]
+            : throw ApiException.Serialization("The request body is not valid gzip data, or is incomplete.");
+    }
+}
