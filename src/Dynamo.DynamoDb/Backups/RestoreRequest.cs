@@ -16,6 +16,9 @@ internal sealed class RestoreRequest
         _global = TableCreation.ReadIndexes(request, "GlobalSecondaryIndexOverride", isLocal: false);
         _vectors = VectorIndexRequest.ReadAll(request, "VectorIndexOverride");
         UnsupportedParameters.Check(request);
+        _settings.CheckBilling();
+        foreach (var index in (_local ?? []).Concat(_global ?? [])) index.Check();
+        foreach (var index in _vectors ?? []) index.Check();
     }
 
     /// <summary>

@@ -24,10 +24,7 @@ internal sealed record TableSettings
     public TableSettings Apply(SettingsRequest request)
     {
         var isOnDemand = request.IsOnDemand ?? IsOnDemand;
-        if (isOnDemand && request.Throughput.Provisioned is not null)
-            throw ApiException.InvalidParameter(
-                "Neither ReadCapacityUnits nor WriteCapacityUnits can be specified "
-                + "when BillingMode is PAY_PER_REQUEST");
+        request.CheckBilling(isOnDemand);
         var throughput = Throughput.Apply(request.Throughput, isOnDemand);
         if (!isOnDemand && throughput.Provisioned is null)
             throw ApiException.InvalidParameter(
@@ -51,6 +48,15 @@ internal sealed record SettingsRequest(
 
     public bool IsEmpty => Throughput.IsEmpty
         && this is { IsOnDemand: null, TableClass: null, Encryption: null, MayDisassociate: null };
+
+    /// <summary>Throws if the request has capacity units for a table that is on demand, or will be.</summary>
+    public void CheckBilling(bool isOnDemand = false)
+    {
+        if ((IsOnDemand ?? isOnDemand) && Throughput.Provisioned is not null)
+            throw ApiException.InvalidParameter(
+                "Neither ReadCapacityUnits nor WriteCapacityUnits can be specified "
+                + "when BillingMode is PAY_PER_REQUEST");
+    }
 
     /// <summary>Reads the settings, whose members have a suffix in a request to restore a table.</summary>
     public static SettingsRequest Read(RequestReader request, string suffix = "") => new(

@@ -15,6 +15,7 @@ internal static class BatchOperations
     {
         var capacity = ConsumedCapacity.Read(call);
         var tables = ReadTableReads(call.Request);
+        RejectDuplicates([.. tables.SelectMany(static table => table.Keys, static (table, key) => (table.Name, key))]);
         List<BatchRead> reads = [];
         foreach (var source in tables)
         {
@@ -22,7 +23,6 @@ internal static class BatchOperations
             reads.AddRange(source.Keys.Select(key => new BatchRead(source, table, key, table.KeyOf(key))));
         }
 
-        RejectDuplicates(reads.ConvertAll(static read => read.Key));
         var items = await ReadAll(call, reads).ConfigureAwait(false);
 
         var response = call.Response;
@@ -50,6 +50,9 @@ internal static class BatchOperations
         var capacity = ConsumedCapacity.Read(call);
         var metrics = CollectionMetrics.Read(call);
         var requests = ReadWriteRequests(call.Request);
+
+        // Equal attributes have the same key under any schema. Other duplicates show only with the table's.
+        RejectDuplicates(requests.ConvertAll(static request => (request.TableName, request.Parameters.Attributes)));
         List<ItemWrite> writes = [];
         foreach (var request in requests)
             writes.Add(request.Parameters.On(await call.Catalog.Get(request.TableName).ConfigureAwait(false)));
@@ -77,6 +80,13 @@ internal static class BatchOperations
             if (change is not null) capacity.AddWrite(change);
         capacity.WriteListTo(response);
         await metrics.Write(call, [.. writes.Where((_, i) => results[i].Rejection is null)]).ConfigureAwait(false);
+    }
+
+    /// <summary>Throws if a batch has an item twice.</summary>
+    public static void RejectDuplicates<T>(List<T> keys)
+    {
+        if (keys.Distinct().Count() < keys.Count)
+            throw ApiException.Validation("Provided list of item keys contains duplicates");
     }
 
     private static List<TableReads> ReadTableReads(RequestReader request)
@@ -193,12 +203,6 @@ internal static class BatchOperations
 
     private static ApiException TooMany(string operation) =>
         ApiException.Validation($"Too many items requested for the {operation} call");
-
-    private static void RejectDuplicates(List<Key> keys)
-    {
-        if (keys.Distinct().Count() < keys.Count)
-            throw ApiException.Validation("Provided list of item keys contains duplicates");
-    }
 
     // An unknown outcome fails the whole call, because an item that is returned as unprocessed was not written.
     // No other error may do so: it would tell the client that the other items were not written either.

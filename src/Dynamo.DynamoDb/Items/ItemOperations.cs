@@ -44,10 +44,10 @@ internal static class ItemOperations
         if (kind != WriteKind.Update && returned is not (null or "NONE" or "ALL_OLD"))
             throw ApiException.Validation("ReturnValues can only be ALL_OLD or NONE");
         var parameters = WriteParameters.Read(request, kind, allowsLegacy: true) with { Deadline = call.Deadline };
+        parameters.Update?.CheckAssignedSize(parameters.Attributes);
 
         var table = await call.Catalog.Get(tableName).ConfigureAwait(false);
         var write = parameters.On(table);
-        parameters.Update?.CheckAssignedSize(parameters.Attributes);
         call.Usage?.OnKey(table, write.Key);
         await call.Admission.Enter(table, CallCost.Of(write)).ConfigureAwait(false);
 

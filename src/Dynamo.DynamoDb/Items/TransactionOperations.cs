@@ -26,6 +26,7 @@ internal static class TransactionOperations
         var keyItems = keyMaps.ConvertAll(static key => Item.Read(key));
         var projections = gets.ConvertAll(static get =>
             RequestExpressions.Read(get.Json, ExpressionKinds.Projection | ExpressionKinds.NoLegacy).Projection);
+        RejectDuplicates([.. tableNames.Zip(keyItems)]);
 
         var tables = await FindTables(call, tableNames).ConfigureAwait(false);
         await Read(call, tables, keyItems, (i, item) => projections[i]?.Apply(item) ?? item, capacity)
@@ -84,6 +85,8 @@ internal static class TransactionOperations
             RejectLarge(bytes);
         }
 
+        // Equal attributes have the same key under any schema. Other duplicates show only with the table's.
+        RejectDuplicates([.. tableNames.Zip(parameters, static (name, write) => (name, write.Attributes))]);
         var tables = await FindTables(call, tableNames).ConfigureAwait(false);
         var writes = await Write(call, tables, parameters, tokenName, capacity).ConfigureAwait(false);
         await metrics.Write(call, writes).ConfigureAwait(false);
@@ -157,7 +160,7 @@ internal static class TransactionOperations
         return tables;
     }
 
-    private static void RejectDuplicates(Key[] keys)
+    private static void RejectDuplicates<T>(T[] keys)
     {
         if (keys.Distinct().Count() < keys.Length)
             throw ApiException.Validation("Transaction request cannot include multiple operations on one item");

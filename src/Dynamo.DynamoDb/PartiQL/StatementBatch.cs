@@ -16,9 +16,7 @@ internal static class StatementBatch
             .ConvertAll(request => new Member(call, request, capacity));
         await Task.WhenAll(members.Select(static member => member.Prepare())).ConfigureAwait(false);
         _ = StatementOperations.AreReads([.. members.Select(static m => m.Statement).OfType<Statement>()], "batch");
-        var written = members.Select(static member => member.Write).OfType<ItemWrite>();
-        if (written.CountBy(static write => write.Key).Any(static key => key.Value > 1))
-            throw ApiException.Validation("Provided list of item keys contains duplicates");
+        BatchOperations.RejectDuplicates([.. members.Select(static member => member.Key).OfType<Key>()]);
 
         foreach (var member in members) member.NoteKey();
         var throttled = await call.Admission.EnterEach(members.SelectMany(static member => member.Costs))
@@ -49,6 +47,8 @@ internal static class StatementBatch
         public Statement? Statement { get; private set; }
 
         public ItemWrite? Write { get; private set; }
+
+        public Key? Key => _target?.Key;
 
         public (TableDefinition Table, int Cost)[] Costs =>
             _target is (var table, _) ? [(table, Write is null ? CallCost.Read : CallCost.Of(Write))] : [];

@@ -46,6 +46,13 @@ internal sealed record IndexRequest(
             : throw ApiException.InvalidParameter($"ProvisionedThroughput must be specified for index: {index}");
     }
 
+    /// <summary>Makes those checks of <see cref="AddTo"/> that need no table.</summary>
+    public void Check()
+    {
+        Schema.CheckOrder(IsLocal ? 1 : KeySchema.MaxIndexAttributes);
+        ResolveProjection(Projection, NonKeyAttributes);
+    }
+
     /// <summary>Validates the index against a table, and returns the table with the index under a new id.</summary>
     /// <param name="table">The table.</param>
     /// <param name="definitions">The request's attribute definitions.</param>

@@ -67,8 +67,15 @@ internal sealed class KeySchema
                 "Some index key attributes are not defined in AttributeDefinitions. "
                 + $"Keys: [{string.Join(", ", Names)}], "
                 + $"AttributeDefinitions: [{string.Join(", ", definitions.Select(static d => d.Name))}]");
-        if (keys.Distinct().Count() < keys.Length)
-            throw ApiException.Validation(keys.Length == 2
+        var partitionCount = CheckOrder(maxPerKey);
+        return (keys[..partitionCount], keys[partitionCount..]);
+    }
+
+    /// <summary>Checks the elements' names and order, and returns the number of partition attributes.</summary>
+    public int CheckOrder(int maxPerKey)
+    {
+        if (Names.Distinct().Count() < _elements.Length)
+            throw ApiException.Validation(_elements.Length == 2
                 ? "Both the Hash Key and the Range Key element in the KeySchema have the same name"
                 : "Invalid KeySchema: Two KeySchemaElements have the same name");
         var partitionCount = _elements.TakeWhile(static element => element.KeyType == "HASH").Count();
@@ -76,12 +83,10 @@ internal sealed class KeySchema
             : partitionCount > 1 && maxPerKey == 1 ? "The second KeySchemaElement is not a RANGE key type"
             : _elements.Skip(partitionCount).Any(static element => element.KeyType == "HASH")
                 ? "All HASH key types must precede the RANGE key types"
-            : Math.Max(partitionCount, keys.Length - partitionCount) > maxPerKey
+            : Math.Max(partitionCount, _elements.Length - partitionCount) > maxPerKey
                 ? $"An index can have at most {maxPerKey} HASH and {maxPerKey} RANGE key attributes"
             : null;
-        return error is null
-            ? (keys[..partitionCount], keys[partitionCount..])
-            : throw ApiException.Validation($"Invalid KeySchema: {error}");
+        return error is null ? partitionCount : throw ApiException.Validation($"Invalid KeySchema: {error}");
     }
 
     public static string ReadName(RequestReader element) =>

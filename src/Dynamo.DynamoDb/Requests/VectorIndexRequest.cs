@@ -32,14 +32,21 @@ internal sealed class VectorIndexRequest
     public static VectorIndexRequest[]? ReadAll(RequestReader request, string name) =>
         request.Structures(name)?.Select(static index => new VectorIndexRequest(index)).ToArray();
 
-    /// <inheritdoc cref="IndexRequest.AddTo"/>
-    public TableDefinition AddTo(TableDefinition table, ImmutableArray<KeyAttribute> definitions, bool needsBackfill)
+    /// <inheritdoc cref="IndexRequest.Check"/>
+    public void Check()
     {
         if (_vector.Dimensions > VectorLayout.MaxDimensions)
             throw ApiException.InvalidParameter(
                 $"Number of dimensions must be between 1 and {VectorLayout.MaxDimensions} inclusive.");
         if (_schema.DistinctBy(static element => element.Name).Count() < _schema.Length)
             throw ApiException.InvalidParameter($"The SearchSchema of {Name} has an attribute twice");
+        IndexRequest.ResolveProjection(_projection.Type, _projection.Attributes);
+    }
+
+    /// <inheritdoc cref="IndexRequest.AddTo"/>
+    public TableDefinition AddTo(TableDefinition table, ImmutableArray<KeyAttribute> definitions, bool needsBackfill)
+    {
+        Check();
         if (table.FindIndex(Name) is not null) throw ApiException.InvalidParameter($"Duplicate index name: {Name}");
         if (table.Replicas?.Peers().Find(static peer => peer.Level < VectorLayout.Level) is { } old)
             throw VectorDefinition.TooOld(old.Region);

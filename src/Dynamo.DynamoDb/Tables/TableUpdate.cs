@@ -45,6 +45,9 @@ internal sealed class TableUpdate
         if (IndexChanges > 1)
             throw ApiException.LimitExceeded(
                 "Subscriber limit exceeded: Only 1 online index can be created or deleted simultaneously per table");
+        _settings.CheckBilling();
+        foreach (var index in _created) index.Check();
+        foreach (var index in _createdVectors) index.Check();
     }
 
     public string TableName { get; }

@@ -11,6 +11,7 @@ internal static class TagOperations
         var tags = ReadTags(call.Request.RequiredStructures("Tags"));
         call.Request.ThrowIfInvalid();
         if (tags.Count == 0) throw ApiException.Validation("Atleast one Tag needs to be provided as Input.");
+        Validate(tags);
         var found = await Find(call, arn).ConfigureAwait(false);
         var tagged = await call.Catalog.Update(found.Name, table => WithTags(table, tags)).ConfigureAwait(false);
         if (new IndexConversion(call.Service).IsDue(tagged, generation: null)) call.Jobs.Wake();
@@ -50,6 +51,16 @@ internal static class TagOperations
     /// <summary>Validates tags, and returns a table in which they are added or replaced.</summary>
     public static TableDefinition WithTags(TableDefinition table, IReadOnlyList<KeyValuePair<string, string>> tags)
     {
+        Validate(tags);
+        var all = table.Tags.SetItems(tags);
+        return all.Count <= MaxTags ? table with { Tags = all } : throw TooMany();
+    }
+
+    private static ApiException TooMany() =>
+        ApiException.InvalidParameter($"The number of tags exceeds the per-table limit of {MaxTags}");
+
+    private static void Validate(IReadOnlyList<KeyValuePair<string, string>> tags)
+    {
         foreach (var (key, count) in tags.CountBy(static tag => tag.Key))
         {
             if (count > 1)
@@ -59,9 +70,7 @@ internal static class TagOperations
         }
 
         foreach (var (key, value) in tags) IndexKinds.Validate(key, value);
-        var all = table.Tags.SetItems(tags);
-        return all.Count <= MaxTags ? table with { Tags = all }
-            : throw ApiException.InvalidParameter($"The number of tags exceeds the per-table limit of {MaxTags}");
+        if (tags.Count > MaxTags) throw TooMany();
     }
 
     private static string ReadArn(RequestReader request) => request.RequiredString("ResourceArn", 1, MaxArnLength);

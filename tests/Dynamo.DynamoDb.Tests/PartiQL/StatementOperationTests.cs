@@ -102,6 +102,7 @@ public sealed class StatementOperationTests : SharedClusterTest
         Assert.Equal("1,,ValidationError", reads);
         await AssertInvalid("Read and write", Batch(Increment + "1", $"SELECT * FROM TAB{At}2"));
         await AssertInvalid("duplicates", Batch(Increment + "1", Increment + "1.0"));
+        await AssertInvalid("duplicates", Batch($"SELECT n FROM TAB{At}1", $"SELECT * FROM TAB{At}1.0"));
         Assert.Equal("100", await Counters());
     }
 
