@@ -32,7 +32,7 @@ public class BucketDefaultsTests
         foreach (var node in Nodes) _cluster.Kill(node, wipe: true);
         Start(Nodes[0], Two);
         _cluster.Run(Settle);
-        Assert.False(_cluster.Put(Nodes[0], Cart, "milk", options: new() { W = QuorumSize.One }).IsSuccess);
+        Assert.True(_cluster.Machine(Nodes[0]).View!.Rings!.IsAsking);
 
         Start(Nodes[1], Two);
         _cluster.Run(Settle);
