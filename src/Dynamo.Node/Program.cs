@@ -27,6 +27,7 @@ try
     var command = CommandLine.Parse(args);
     if (command.Help) return Print(CommandLine.HelpText);
     if (command.Reference) return Print(NodeConfig.Reference.TrimEnd());
+    if (command.Reload) return ReloadSocket.Request(command);
     if (command.ServiceLog is null || command.Check) return await Run(command);
     return OperatingSystem.IsWindows()
         ? WindowsService.Run(command, Run, () => stop.TrySetResult(), CodeOf)
@@ -46,6 +47,7 @@ async Task<int> Run(CommandLine command)
     // Fail on a missing SQLite library before the data directory is touched.
     if (config.Storage is not null) SqliteLibrary.Load();
     using var traces = TraceExport.Start(config, Console.Out, Console.Error);
+    using var reloads = ReloadSocket.Listen(async () => await (await started.Task).Reload());
     await using var node = await HostedNode.StartAsync(config, log: null, reloads: true);
     started.SetResult(node);
     ManagedFallback.Report(node.Actors);

@@ -115,7 +115,7 @@ internal sealed partial class OffsiteCommand(Session session)
     private int Print(ParseResult parse, object json, params IEnumerable<string?> lines)
     {
         if (session.WantsJson(parse)) Terminal.Json(json);
-        else foreach (var line in lines.OfType<string>()) Terminal.Text.WriteLine(TerminalText.Escape(line));
+        else foreach (var line in lines.OfType<string>()) Terminal.Text.WriteLine(TerminalText.EscapeMessage(line));
         return ExitCode.Success;
     }
 
@@ -283,12 +283,13 @@ internal sealed partial class OffsiteCommand(Session session)
                 throw new CommandFailure(ExitCode.Failure, "The result is unknown, because another restore has begun.");
             if (next.Rows != state.Rows) Terminal.Error.WriteLine($"{next.Rows:N0} items and changes written");
             if (next.Error is { } error && error != state.Error && !next.HasEnded())
-                Terminal.Error.WriteLine(TerminalText.Escape(error));
+                Terminal.Error.WriteLine(TerminalText.EscapeMessage(error));
             state = next;
         }
 
         return state.Stage == OffsiteRestoreStage.Done ? state : throw new CommandFailure(
             ExitCode.Failure,
-            $"The restore has failed, and its unfinished tables are deleted. {TerminalText.Escape(state.Error!)}");
+            $"The restore has failed, and its unfinished tables are deleted. "
+            + TerminalText.EscapeMessage(state.Error!));
     }
 }

@@ -158,7 +158,7 @@ internal static class LinkEndpoints
         json.WriteString("cluster", link.ClusterId);
         json.WriteString("address", link.Address);
         json.WriteBoolean("paused", link.IsPaused);
-        json.WriteString("problem", progress is null ? "Not all members know about the link yet." : progress.Problem.Length == 0 ? null : progress.Problem);
+        json.WriteString("problem", progress is null ? "Not all members know about the link yet." : progress.Problem.Length == 0 ? null : progress.ProblemWithKey);
         json.WriteNumber("behind_seconds", Math.Round(linkStatus.Behind.TotalSeconds, 3));
         json.WriteNumber("behind_keys", progress?.Keys ?? 0);
         json.WriteNumber("partitions_to_compare", progress?.Pairs ?? 0);
