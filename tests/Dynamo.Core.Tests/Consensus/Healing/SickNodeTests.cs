@@ -172,7 +172,8 @@ public sealed class SickNodeTests
         c.Cluster.Kill(owner, wipe: true);
         c.Cluster.Start(owner);
 
-        c.Store.Settle();
+        c.Run();
+        Assert.Equal("", c.Status);
         Assert.True(c.HasVote(owner));
     }
 
