@@ -160,6 +160,26 @@ public sealed class SickNodeTests
     }
 
     [Fact]
+    public void The_rows_that_a_fallback_has_kept_do_not_count_against_its_room()
+    {
+        var c = new HealingCluster();
+        var (owner, partition) = (c.Store.Owners.Max(), c.Cluster.Ring.PartitionOf(c.Keys[0]));
+        var fallback = c.Cluster.Ring.PreferenceList(partition, 4)[3];
+        c.Store.Put(c.Nodes[0], new string('x', 100_000));
+        c.Cluster.WrapStore = (node, store) => node == fallback ? SmallStore.Of(store, 180_000) : store;
+        c.Store.Restart(fallback);
+        c.KillAndWait(owner);
+        c.Cluster.Wire = (from, _, message) =>
+            from != owner || message is not PageGet get || get.Group.Partition != partition;
+        c.Cluster.Start(owner);
+        c.Store.RunUntil(() => c.Groups[0].Nodes.Contains(owner));
+
+        c.KillAndWait(owner);
+
+        Assert.False(c.HasVote(owner), c.Status);
+    }
+
+    [Fact]
     public void One_large_partition_among_empty_ones_does_not_block_a_return()
     {
         var c = new HealingCluster();
@@ -167,7 +187,7 @@ public sealed class SickNodeTests
         c.Keys.ForEach(key => c.Store.Put(c.Nodes[0], null, key));
         c.Store.Put(c.Nodes[0], new string('x', 100_000));
         c.KillAndWait(owner);
-        c.ReportRoom(static _ => 200_000);
+        c.ReportRoom(static _ => 250_000);
 
         c.Cluster.Kill(owner, wipe: true);
         c.Cluster.Start(owner);
