@@ -76,6 +76,7 @@ internal sealed class EmbeddedNode : IDisposable
         Telemetry = new NodeTelemetry(
             self, founding, "embedded", store,
             new TelemetryOptions { Log = options.Log, TraceKeys = options.TraceKeys, Time = options.Time });
+        Telemetry.MaxHints = settings.MaxHintsPerOwner;
         if (store is SqliteEngine { RecoverySummary: { } summary })
             Telemetry.Say(new NodeEvent(EventLevel.Info, EventNames.StoreReplayed, "dynamo.store", summary, ("node", self)));
         Telemetry.SendToPeer = (to, message) => network.Send(self, to, message);

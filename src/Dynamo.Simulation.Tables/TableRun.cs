@@ -48,6 +48,7 @@ internal sealed class TableRun
             if (_journal.Verdict.IsClean)
                 livenessViolation ??= _faults.Healing.WhilePaused(new HealthDrill(Simulator, _journal.Verdict).Run);
             if (_journal.Verdict.IsClean) livenessViolation ??= new CarelessPhase(_cluster, _journal).Run();
+            if (livenessViolation is null) new StatusDrill(Simulator, _journal.Verdict).Run();
         }
         catch (Exception error)
         {

@@ -62,6 +62,9 @@ public sealed partial record NodeReading
     /// <inheritdoc cref="NodeCounters.InvariantViolations"/>
     internal int InvariantViolations { get; init; }
 
+    /// <inheritdoc cref="NodeCounters.RowsCompared"/>
+    internal long RowsCompared { get; init; }
+
     /// <summary>The counters and gauges of multi-key transactions.</summary>
     internal TransactionCounts Transactions { get; init; }
 

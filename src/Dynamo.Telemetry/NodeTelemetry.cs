@@ -34,6 +34,7 @@ public sealed class NodeTelemetry : IDisposable
     private readonly VectorHealth _vectors;
     private readonly ConcurrentDictionary<string, CertificateExpiry> _certificates = new();
     private volatile ClusterView? _view;
+    private volatile Dictionary<string, long> _unreachableSince = [];
     private volatile int _requestsInFlight;
     private volatile Tuple<LinkProgress, TimeSpan>? _linked;
     private volatile string? _stall;
@@ -110,6 +111,9 @@ public sealed class NodeTelemetry : IDisposable
 
     internal HealthGauge HealthGauge { get; }
 
+    /// <summary>The limit of hints per owner, set by the runtime.</summary>
+    internal long? MaxHints { get; set; }
+
     internal TopRecorder Top { get; }
 
     internal TopCollector TopCollector { get; }
@@ -164,9 +168,15 @@ public sealed class NodeTelemetry : IDisposable
     public void OnView(ClusterView view)
     {
         _view = view;
+        _unreachableSince = view.Everybody.Where(node => !view.IsReachable(node)).ToDictionary(
+            static node => node.Name, node => _unreachableSince.GetValueOrDefault(node.Name, Time.GetTimestamp()));
         if (_options.Log is null) return;
         lock (_eventsLock) _events.On(view);
     }
+
+    /// <summary>Returns the time for which each unreachable member has been so, since this process started.</summary>
+    internal Dictionary<string, double> UnreachableSeconds() => _unreachableSince.ToDictionary(
+        static peer => peer.Key, peer => Math.Ceiling(Time.GetElapsedTime(peer.Value).TotalSeconds));
 
     /// <summary>Samples traffic and store health, and logs repeated events that are due. Call every second.</summary>
     public void Look()
@@ -261,6 +271,7 @@ public sealed class NodeTelemetry : IDisposable
                 GroupsUnsettled = _counters.GroupsUnsettled,
                 GroupsUnderReplicated = _counters.GroupsUnderReplicated,
                 InvariantViolations = _counters.InvariantViolations,
+                RowsCompared = _counters.RowsCompared,
                 Transactions = _counters.Transactions,
                 Unpublished = _counters.Unpublished,
                 Watches = _counters.Watches,

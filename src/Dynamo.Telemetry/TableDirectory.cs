@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using Dynamo.Core;
 
 namespace Dynamo.Telemetry;
 
@@ -61,32 +63,38 @@ internal sealed class TableDirectory(TimeProvider time, DynamoDbCalls? calls = n
     private bool IsWithin(TimeSpan lifetime, long? since) => since is { } at && time.GetElapsedTime(at) < lifetime;
 }
 
-/// <summary>The tables by name, or the reason why they cannot be read.</summary>
-internal sealed record TableListing(ImmutableArray<TableSummary> Tables, string? Error = null)
+/// <summary>The tables by name, which <c>/admin/tables</c> serializes, or the reason why they cannot be read.</summary>
+internal sealed record TableListing(ImmutableArray<TableSummary> Tables, [property: JsonIgnore] string? Error = null)
 {
     /// <summary>The histories by table name, including those of deleted tables; null if they were not read.</summary>
-    public ImmutableSortedDictionary<string, HistorySummary>? Histories { get; init; }
+    internal ImmutableSortedDictionary<string, HistorySummary>? Histories { get; init; }
 
     /// <summary>The background tasks of the whole cluster.</summary>
-    public ImmutableArray<TaskSummary> Tasks { get; init; } = [];
+    public ImmutableArray<TaskSummary> Tasks { get; set; } = [];
 
     /// <summary>The damaged backups, which are read together with the histories.</summary>
-    public ImmutableArray<DamagedBackup> DamagedBackups { get; init; } = [];
+    public ImmutableArray<DamagedBackup> DamagedBackups { get; set; } = [];
 
     /// <summary>The stream triggers. Those of deleted tables are read together with the histories.</summary>
-    public ImmutableArray<TriggerSummary> Triggers { get; init; } = [];
+    public ImmutableArray<TriggerSummary> Triggers { get; set; } = [];
 
     /// <summary>The status of off-site backups, or null if they are not configured.</summary>
     public OffsiteSummary? Offsite { get; init; }
 
+    public ImmutableArray<DeletedTable> DeletedTables { get; set; } = [];
+
+    public IReadOnlyList<string>? CatalogOwners { get; init; }
+
+    /// <summary>The results of the health checks; null if they have not run, as on a node before 0.9.0.</summary>
+    public IReadOnlyList<HealthFinding>? Findings { get; init; }
+
     /// <summary>The histories whose names no table has any more.</summary>
-    public IEnumerable<KeyValuePair<string, HistorySummary>> Deleted =>
+    internal IEnumerable<KeyValuePair<string, HistorySummary>> Deleted =>
         Histories?.RemoveRange(Tables.Select(static table => table.Name))
         ?? ImmutableSortedDictionary<string, HistorySummary>.Empty;
-
-    /// <summary>Returns the size of a table's history, or null if it was not read.</summary>
-    public HistorySummary? HistoryOf(TableSummary table) => Histories?.GetValueOrDefault(table.Name);
 }
+
+internal sealed record DeletedTable(string Name, long HistoryBytes, long BackupBytes);
 
 /// <summary>The bytes that the change logs and the backups of a table name take on each replica.</summary>
 internal readonly record struct HistorySummary(long HistoryBytes, long BackupBytes);
@@ -104,19 +112,26 @@ internal sealed record DamagedBackup(string Table, string Name, string Arn, stri
 /// <param name="TtlAttribute">The TTL attribute, or null if TTL is disabled.</param>
 /// <param name="Indexes">Its secondary indexes.</param>
 internal sealed record TableSummary(
-    string Name, string Id, string Status, ImmutableArray<string> Keys, long? Items, long? Bytes, string? TtlAttribute,
+    string Name, string Id, string Status, IReadOnlyList<string> Keys, long? Items, long? Bytes, string? TtlAttribute,
     ImmutableArray<IndexSummary> Indexes)
 {
-    public string Arn { get; init; } = "";
+    public string Arn { get; set; } = "";
+
+    public long? HistoryBytes { get; init; }
+
+    public long? BackupBytes { get; init; }
 
     /// <summary>The KMS key that the table reports, which has no effect; null for none.</summary>
     public string? KmsKey { get; init; }
 
     /// <summary>Whether the table has a stream that has not ended.</summary>
+    [JsonPropertyName("stream")]
     public bool HasStream { get; init; }
 
+    [JsonPropertyName("point_in_time_recovery")]
     public bool HasRecovery { get; init; }
 
+    [JsonPropertyName("deletion_protection")]
     public bool IsDeletionProtected { get; init; }
 
     /// <summary>The state of a global table, or null if the table has no replica in another region.</summary>
@@ -124,9 +139,11 @@ internal sealed record TableSummary(
 }
 
 /// <summary>A secondary index of a <see cref="TableSummary"/>.</summary>
-internal sealed record IndexSummary(string Name, bool IsLocal, bool IsBackfilling)
+internal sealed record IndexSummary(
+    string Name, [property: JsonPropertyName("local")] bool IsLocal,
+    [property: JsonPropertyName("backfilling")] bool IsBackfilling)
 {
-    /// <summary>"colocated", "converting" or "partitioned". It applies only to a global index.</summary>
+    /// <summary>"colocated", "converting" or "partitioned"; null for a local index.</summary>
     public string? Kind { get; init; }
 
     /// <summary>The share of the items under the most frequent partition key, or null if no key is hot.</summary>

@@ -66,22 +66,3 @@ internal sealed class TransferMeter(TimeProvider time)
         private void DropOldSamples(TimeSpan now) => _samples.RemoveAll(sample => now - sample.At > RateWindow);
     }
 }
-
-/// <summary>The progress of a transfer to a node.</summary>
-/// <param name="Kind">The kind of data.</param>
-/// <param name="Bytes">The bytes received so far.</param>
-/// <param name="BytesPerSecond">The rate during the last 30 seconds.</param>
-/// <param name="TotalBytes">The size, extrapolated from the finished parts, or null if it is unknown.</param>
-internal sealed record TransferReading(TransferKind Kind, long Bytes, long BytesPerSecond, long? TotalBytes)
-{
-    /// <summary>The estimated seconds until the end, or null if the size is unknown or nothing arrives.</summary>
-    public long? SecondsLeft => BytesPerSecond == 0 ? null : (TotalBytes - Bytes + BytesPerSecond - 1) / BytesPerSecond;
-
-    /// <summary>The name of the kind in the administration API.</summary>
-    public string Name => Kind switch
-    {
-        TransferKind.Consistent => "consistent",
-        TransferKind.Buckets => "buckets",
-        _ => "missed_writes",
-    };
-}

@@ -47,9 +47,9 @@ public sealed class ChangeLogStatusTests : CopyFixture
 
         string ActionsAt(double lagSeconds)
         {
-            report["change_log"]!["lag_seconds"] = lagSeconds;
-            report.AsObject().Remove(HealthJson.Field);
-            return string.Join('\n', NodeChecks.Of("node1", report.AsObject()));
+            var typed = StatusJson.Read<NodeReport>(report);
+            var lagging = typed with { ChangeLog = typed.ChangeLog! with { LagSeconds = lagSeconds }, Findings = null };
+            return string.Join('\n', NodeChecks.Of("node1", lagging));
         }
     }
 }

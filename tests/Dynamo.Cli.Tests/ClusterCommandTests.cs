@@ -38,8 +38,13 @@ public sealed class ClusterCommandTests : IAsyncLifetime
 
         Assert.Matches(@"node2 +│ no", run.Text);
         Assert.Equal(1, run.ExitCode);
-        Assert.Contains("1. node2 is unreachable. Restart it", run.Text);
-        Assert.Contains("5 hints and 1 tombstones are retained while node2 is unreachable", run.Text);
+        Assert.EndsWith(
+            "1. node2 is down. Start it, or replace it: dynamo cluster replace node2 NEW\n"
+                + "   1 other finding follows from this (--verbose).\n",
+            run.Text);
+        Assert.EndsWith(
+            "NEW\n   - 5 hints and 1 tombstones are retained while node2 is unreachable.\n",
+            (await _node.Run("status", "--verbose")).Text);
         Assert.Equal("", run.Error);
     }
 
@@ -89,7 +94,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
             """);
         run = await _node.Run("status");
         Assert.Contains("1. A process at akka.tcp://dynamo@h:1 claims to be node2 and is rejected: its dynamo.cluster.key is different.", run.Text);
-        Assert.DoesNotContain("is unreachable", run.Text);
+        Assert.DoesNotContain("is down", run.Text);
     }
 
     [Fact]

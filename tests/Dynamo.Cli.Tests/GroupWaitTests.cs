@@ -1,15 +1,15 @@
 using Dynamo.Cli.Http;
+using Dynamo.Core;
 
 namespace Dynamo.Cli.Tests;
 
 /// <summary>The wait for consistent keys in <c>cluster commit --wait</c> and <c>repair</c>.</summary>
 public sealed class GroupWaitTests
 {
-    private static readonly SafetyFinding Silent = new("unresponsive", "n is silent.", "", "n");
-    private readonly List<string> _progress = [];
-    private readonly GroupWait _wait;
+    private static readonly SafetyProblem Silent =
+        new(SafetyProblemKind.Unresponsive, "n is silent.", "") { Node = new("n") };
 
-    public GroupWaitTests() => _wait = new GroupWait(static node => node == "n", _progress.Add);
+    private readonly GroupWait _wait = new(static node => node == "n");
 
     [Theory]
     [InlineData("""{"kind":"groups_moving","type":"t","message":"t is moving.","remedy":""},""")]
@@ -23,7 +23,8 @@ public sealed class GroupWaitTests
             """{"problems":[]}""");
         using var client = new NodeClient(new Uri(node.Url), null, DefaultLimit);
 
-        Assert.Empty(await new SafetyClient(client, null).AwaitGroups(static _ => true, _progress.Add, default));
+        var progress = new WaitProgress(TextWriter.Null);
+        Assert.Empty(await new SafetyClient(client, null).AwaitGroups(static _ => true, progress, default));
         Assert.Equal(2, node.Requests.Count);
     }
 
@@ -38,22 +39,35 @@ public sealed class GroupWaitTests
 
     [Fact]
     public void A_lost_majority_fails_at_once() =>
-        Assert.Single(At(0, new SafetyFinding("majority_lost", "", "", Type: "t"))!);
+        Assert.Single(At(0, new SafetyProblem(SafetyProblemKind.MajorityLost, "", "") { Type = "t" })!);
 
     [Fact]
-    public void Other_nodes_are_not_awaited() => Assert.Empty(At(0, Silent with { Node = "other" })!);
+    public void Other_nodes_are_not_awaited() => Assert.Empty(At(0, Silent with { Node = new("other") })!);
 
     [Fact]
-    public void Progress_is_shown_when_it_changes_and_at_most_every_five_seconds()
+    public async Task A_wait_shows_its_phase_and_the_rows_that_the_nodes_have_compared()
     {
-        foreach (var (seconds, left) in ((int, int)[])[(0, 9), (1, 8), (5, 7), (20, 7)])
-            Assert.Null(At(seconds, Missing(left)));
+        await using var node = await FakeNode.Start();
+        node.On("GET /admin/cluster", 200, $$"""
+            {"name":"c","id":"1","self":"n","members":[{"name":"n","reachable":true,"url":"{{node.Url}}"}]}
+            """);
+        node.OnEach("GET /admin/node", """{"rows_compared":10,"keys":9}""", """{"rows_compared":2000,"keys":7}""");
+        node.On("GET /admin/has-data?node=n", 503, "n is catching up.");
 
-        Assert.Equal(["Waiting for consistent keys: n lacks 9.", "Waiting for consistent keys: n lacks 7."], _progress);
+        var run = await node.Run("wait", "has-data", "n", "--timeout", "11");
+
+        Assert.Equal(
+            [
+                "Waiting (5 s): n is catching up.",
+                "Waiting (10 s): n is catching up. Rows compared: 1,990; dropped: 2.",
+                "n is catching up.",
+            ],
+            run.Error.Trim().Split(Environment.NewLine));
     }
 
-    private static SafetyFinding Missing(int count) => new("groups_missing", $"n lacks {count}.", "", "n", "t");
+    private static SafetyProblem Missing(int count) =>
+        new(SafetyProblemKind.GroupsMissing, $"n lacks {count}.", "") { Node = new("n"), Type = "t" };
 
-    private IReadOnlyList<SafetyFinding>? At(int seconds, SafetyFinding problem) =>
-        _wait.OnSurvey([problem], TimeSpan.FromSeconds(seconds));
+    private List<SafetyProblem>? At(int seconds, SafetyProblem problem) =>
+        _wait.OnSurvey([problem], TimeSpan.FromSeconds(seconds)) is (var remaining, IsOver: true) ? remaining : null;
 }

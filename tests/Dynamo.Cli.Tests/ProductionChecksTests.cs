@@ -1,6 +1,7 @@
-using System.Text.Json.Nodes;
 using Dynamo.Cli.Diagnosis;
-using Dynamo.Cli.Http;
+using Dynamo.Core;
+using Dynamo.Http;
+using Dynamo.Telemetry;
 
 namespace Dynamo.Cli.Tests;
 
@@ -17,26 +18,33 @@ public class ProductionChecksTests
     public void Each_unmet_item_of_the_nodes_is_a_warning(string zones, int share, string? engine, string expected)
     {
         var members = zones.Split(',').Select((zone, i) => new MemberResponse($"n{i}", 1, zone, share, true, ""));
-        var report = JsonNode.Parse($$"""{ "storage": { "engine": "{{engine}}" } }""");
-        var reports = members.Where(_ => engine is not null).Select(member => (member.Name, report));
+        var reports = members.Where(_ => engine is not null)
+            .Select(member => new NodeReport { Name = member.Name, Storage = new(engine, Error: null) });
 
         Assert.Equal(expected, Warnings(ProductionChecks.OfNodes([.. members], [.. reports])));
     }
 
     [Theory]
-    [InlineData("""{ "restore_point": "2027-01-01T00:00:00Z", "unprotected": [] }""", "")]
-    [InlineData("""{ "restore_point": "2027-01-01T00:00:00Z", "unprotected": ["t"] }""", "backups")]
-    [InlineData("""{ "restore_point": "2027-01-01T00:00:00Z", "problem": "It is old." }""", "backups")]
-    [InlineData("""{ "restore_point": null, "unprotected": [] }""", "backups")]
-    [InlineData("null", "backups")]
-    public void A_table_needs_a_recent_restore_point(string offsite, string expected)
+    [InlineData(1, "", "")]
+    [InlineData(1, "t", "backups")]
+    [InlineData(60, "", "backups")]
+    [InlineData(null, "", "backups")]
+    [InlineData(null, null, "backups")]
+    public void A_table_needs_a_recent_restore_point(int? minutes, string? unprotected, string expected)
     {
-        var listing = JsonNode.Parse($$"""
-            { "tables": [{ "name": "t", "point_in_time_recovery": true, "deletion_protection": true }],
-              "offsite": {{offsite}} }
-            """);
+        var now = DateTimeOffset.UnixEpoch.AddDays(1);
+        var table = new TableSummary("t", "1", "ACTIVE", [], null, null, null, []);
+        var listing = new TableListing([table with { HasRecovery = true, IsDeletionProtected = true }])
+        {
+            Offsite = unprotected is null ? null : new("s3://b", now)
+            {
+                Timeline = "t",
+                RestorePoint = now - (minutes * TimeSpan.FromMinutes(1)),
+                Unprotected = unprotected == "" ? [] : [unprotected],
+            },
+        };
 
-        var health = Dynamo.Http.TableHealth.Of(listing!.AsObject()).Select(Finding.Of);
+        var health = TableHealth.Of(listing).Select(Finding.Of);
         Assert.Equal(expected, Warnings(health.Concat(ProductionChecks.OfTables(listing))));
     }
 

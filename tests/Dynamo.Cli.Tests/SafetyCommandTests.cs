@@ -135,13 +135,13 @@ public sealed class SafetyCommandTests : IDisposable
         var run = await node.Run("wait", "safe-to-stop", "n", "--timeout", "60");
 
         Assert.Equal(1, run.ExitCode);
-        Assert.StartsWith("Waiting: m lacks the keys.", run.Error);
-        Assert.Equal(1 + (60 * 4), node.Requests.Count);
+        Assert.StartsWith("Waiting (5 s): m lacks the keys.", run.Error);
+        Assert.Equal(1 + (60 * 4), node.Requests.Count(static request => request.Target != "/admin/cluster"));
     }
 
     [Theory]
     [InlineData("groups_missing", "1. n lacks keys. Wait.")]
-    [InlineData("unresponsive", "1. n is refilling. Do not stop another node.")]
+    [InlineData("unresponsive", "- n is refilling. Do not stop another node.")]
     public async Task Status_reports_a_node_that_is_still_copying(string kind, string action)
     {
         await using var node = await FakeNode.Start();
@@ -158,11 +158,13 @@ public sealed class SafetyCommandTests : IDisposable
             {"problems":[{"kind":"{{kind}}","node":"n","message":"n lacks keys.","remedy":"Wait."}]}
             """);
 
-        var run = await node.Run("status");
+        var run = await node.Run("status", "--verbose");
         Assert.Equal(1, run.ExitCode);
-        Assert.Contains("consistent buckets: 5.0 MiB of about 2.0 GiB at 2.0 MiB/s, about 17 min left.", run.Text);
+        Assert.Contains("consistent buckets: 5.0 MiB of about 2.0 GiB at 2.0 MiB/s, about 17 minutes left.", run.Text);
         Assert.Contains("n is receiving ordinary buckets: 2.0 KiB at 0.0 KiB/s.", run.Text);
-        Assert.EndsWith($"Safe to stop a node: no.\n{action}", run.Text.ReplaceLineEndings("\n").Trim());
+        Assert.Contains("Safe to stop a node: no.", run.Text);
+        Assert.Contains(action, run.Text);
+        Assert.DoesNotContain("2. ", run.Text);
     }
 
     private static async Task<EmbeddedCluster> Start(int nodes, string? data)

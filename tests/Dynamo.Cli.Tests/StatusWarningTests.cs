@@ -67,7 +67,8 @@ public sealed class StatusWarningTests : IDisposable
         var (status, findings) = await Inspect(
             Level6,
             Level6[..^1]
-                + ""","certificates":[{"listener":"remote","subject":"CN=n","not_after":"2020-01-02T03:04:05Z"}]}""");
+                + ""","clock":"2021-01-01T00:00:00Z","certificates":"""
+                + """[{"listener":"remote","subject":"CN=n","not_after":"2020-01-02T03:04:05Z"}]}""");
 
         Assert.Equal(1, status.ExitCode);
         Assert.Contains("node2: The Akka.Remote certificate (CN=n) expired on 2020-01-02 03:04 UTC.", status.Text);

@@ -5,6 +5,7 @@ using Dynamo.Core;
 using Dynamo.DynamoDb;
 using Dynamo.Embedded;
 using Dynamo.Http;
+using Dynamo.Telemetry;
 
 namespace Dynamo.Cli.Tests;
 
@@ -61,7 +62,11 @@ public sealed class TableHealthTests
         Assert.Equal([true, false], tables.Select(static table => (bool)table!["stream_delayed"]!));
         text = (await ToolRun.Of("status", "--url", node.Url)).Text;
         Assert.Matches(@"orders: active, [\d.]+% unavailable, stream delayed", text);
-        Assert.Matches($"1. About .* Start {down[0]} or {down[1]} to end this.", text);
+        Assert.Contains(
+            $"Outage: for tables, about {Impact.Percent(failed)} of the requests fail; for ordinary buckets, all "
+                + $"requests are served. Start {down[0]} or {down[1]} to end this.",
+            text);
+        Assert.DoesNotContain(TableType.Name, (await ToolRun.Of("status", "--verbose", "--url", node.Url)).Text);
 
         cluster.Restart(down[0]);
         await Eventually("the outage has ended", async () =>
@@ -95,7 +100,7 @@ public sealed class TableHealthTests
     [InlineData(3, "partitioned", "0.5", "colocated")]
     public void Doctor_recommends_the_kind_that_suits_an_index(int nodes, string kind, string hot, string? better)
     {
-        var listing = JsonNode.Parse($$"""
+        var listing = Listing($$"""
             {"tables":[{"name":"t","arn":"ARN","indexes":[{"name":"i","kind":"{{kind}}","hot_key_share":{{hot}} }]}]}
             """);
 
@@ -108,45 +113,57 @@ public sealed class TableHealthTests
     [Fact]
     public void Replicas_need_action_if_they_fail_or_lag_after_their_copy()
     {
-        var notes = new TableNotes(JsonNode.Parse("""
+        var listing = Listing("""
+            {"tables":
             [{"name":"a","replication":{"peers":[{"region":"west","status":"ACTIVE","error":"west is unreachable."},
               {"region":"north","status":"CREATING","lag_seconds":90,"copy_progress":0.5}]}},
              {"name":"b","replication":{"peers":[{"region":"west","status":"ACTIVE","error":"west is unreachable."},
               {"region":"north","status":"ACTIVE","lag_seconds":90}]}},
-             {"name":"c","replication":{"error":"It is detached.","peers":[]}}, {"name":"local"}]
-            """)!.AsArray(), null);
+             {"name":"c","replication":{"error":"It is detached.","peers":[]}}, {"name":"local"}]}
+            """);
 
-        Assert.Contains("  a in north: creating, 50% copied, outbound lag 90.0 s, inbound lag unknown", notes.Lines());
+        Assert.Contains(
+            "  a in north: creating, 50% copied, outbound lag 90.0 s, inbound lag unknown",
+            TableNotes.Of(listing, outage: null));
         Assert.Equal(
             [
                 "Global table a and 1 more: west is unreachable. See 'dynamo replica'.",
                 "Global table b: north is more than 60 s behind. See 'dynamo replica'.",
                 "Global table c: It is detached. See 'dynamo replica'.",
             ],
-            ActionsOf(new() { ["tables"] = notes.Tables }));
+            ActionsOf(listing));
     }
 
     [Fact]
     public void Tasks_show_their_progress_and_only_a_lasting_failure_needs_action()
     {
-        var notes = new TableNotes([], null)
-        {
-            Tasks = JsonNode.Parse("""
-                [{"kind":"restore","table":"a","items":1200,"progress":0.999,"items_per_second":1500.2,
-                  "estimated_end":"2030-01-02T03:04:05Z","last_error":"once"},
-                 {"kind":"expiry","table":"b","items":0,"last_error":"\u001b.","failing_since":"2030-01-02T03:04:05Z"}]
-                """)!.AsArray(),
-        };
+        var listing = Listing("""
+            {"tables":[],"tasks":[
+             {"kind":"restore","table":"a","items":1200,"progress":0.999,"items_per_second":1500.2,
+              "estimated_end":"2030-01-02T03:04:05Z","last_error":"once"},
+             {"kind":"expiry","table":"b","items":0,"last_error":"\u001b.","failing_since":"2030-01-02T03:04:05Z"}]}
+            """);
 
         Assert.Contains(
             "  restore of a: 99% done, 1,200 items, 1,500 items/s, ends at about 2030-01-02 03:04:05 UTC, "
                 + "last error: once",
-            notes.Lines());
-        var action = Assert.Single(ActionsOf(new() { ["tasks"] = notes.Tasks }));
+            TableNotes.Of(listing, outage: null));
+        var action = Assert.Single(ActionsOf(listing));
         Assert.StartsWith("The expiry task of b has been failing since 2030-01-02 03:04:05 UTC", action);
         Assert.DoesNotContain('\e', action);
     }
 
-    private static IEnumerable<string> ActionsOf(JsonObject listing) =>
+    // The documents leave out the fields that every table has.
+    private static TableListing Listing(string json)
+    {
+        var listing = StatusJson.Read<TableListing>(JsonNode.Parse(json));
+        return listing with
+        {
+            Tables = [.. listing.Tables.Select(static table =>
+                table with { Status = "ACTIVE", Indexes = table.Indexes.IsDefault ? [] : table.Indexes })],
+        };
+    }
+
+    private static IEnumerable<string> ActionsOf(TableListing listing) =>
         TableHealth.Of(listing).Select(static finding => finding.ToString());
 }

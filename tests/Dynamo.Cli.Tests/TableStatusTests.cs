@@ -3,6 +3,7 @@ using Dynamo.Cli.Diagnosis;
 using Dynamo.Core;
 using Dynamo.DynamoDb;
 using Dynamo.Embedded;
+using Dynamo.Telemetry;
 
 namespace Dynamo.Cli.Tests;
 
@@ -12,9 +13,9 @@ public sealed class TableStatusTests
     [Fact]
     public void Counts_are_formatted_for_reading()
     {
-        var tables = JsonNode.Parse("""[{"name":"carts","status":"ACTIVE","items":1,"bytes":20480}]""")!.AsArray();
+        var listing = new TableListing([new("carts", "1", "ACTIVE", ["pk"], Items: 1, Bytes: 20480, null, [])]);
 
-        Assert.Contains("  carts: active, 1 item, 20,480 bytes", new TableNotes(tables, null).Lines());
+        Assert.Contains("  carts: active, 1 item, 20,480 bytes", TableNotes.Of(listing, outage: null));
     }
 
     [Fact]
@@ -79,6 +80,9 @@ public sealed class TableStatusTests
         Assert.Equal("orders", (string?)JsonNode.Parse(await Succeed("status", "--json"))!["tables"]![0]!["name"]);
         Assert.Contains($"{TableType.Name} (active)", await Succeed("bucket-type", "list"));
         await Succeed("bucket-type", "accept-loss", TableType.Name, "--confirm");
+        Assert.StartsWith("The table data", await Succeed("bucket-type", "accept-loss", "--tables", "--confirm"));
+        Assert.Equal(2, (await ToolRun.Of("bucket-type", "accept-loss", "--confirm")).ExitCode);
+        Assert.Equal(2, (await ToolRun.Of("bucket-type", "accept-loss", "t", "--tables", "--confirm")).ExitCode);
 
         async Task<string> Succeed(params string[] args)
         {

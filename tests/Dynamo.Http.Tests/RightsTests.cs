@@ -36,6 +36,7 @@ public sealed class RightsTests
         ("/admin/top", "", "", "", "GET"), ("/admin/upgrade", "", "GET HEAD", "", "POST"),
         ("/admin/cluster/healing/pause", "", "", "", "POST"), ("/admin/cluster/healing/resume", "", "", "", "POST"),
         ("/admin/overview", "", "GET HEAD", "", ""), ("/admin/safety", "", "GET HEAD", "", ""),
+        ("/admin/health", "", "GET HEAD", "", ""),
         ("/admin/has-data", "", "GET HEAD", "", ""), ("/admin/safe-to-stop", "", "GET HEAD", "", ""),
         ("/mapred", "", "GET HEAD POST PUT DELETE", "", ""), ("/search/x", "", "GET HEAD POST PUT DELETE", "", ""),
         ("/buckets/b/index/f/v", "", "GET HEAD", "", ""), ("/buckets/b/keys/k/_,_,1", "", "GET HEAD POST PUT DELETE", "", ""),

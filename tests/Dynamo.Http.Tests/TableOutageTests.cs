@@ -1,5 +1,3 @@
-using System.Text.Json;
-using System.Text.Json.Nodes;
 using Dynamo.Core;
 
 namespace Dynamo.Http.Tests;
@@ -20,11 +18,9 @@ public sealed class TableOutageTests
         var outages = groups.Split(' ').Select((group, i) => new GroupOutage(
             TableType.Name, new PartitionId((GroupOwners.CatalogPartition(ring).Index + i) % 8),
             [.. group[1..].Select(static name => new NodeId($"{name}"))], group[0] - '0'));
-        using var body = new MemoryStream();
 
-        using (var writer = new Utf8JsonWriter(body)) TableOutage.Of(outages, ring)!.Write(writer);
+        var json = StatusJson.Write(TableOutage.Of(outages, ring));
 
-        var json = JsonNode.Parse(body.ToArray())!;
         Assert.StartsWith(remedy, (string?)json["remedy"]);
         Assert.Equal(1, (double?)json["unavailable_share"]);
     }

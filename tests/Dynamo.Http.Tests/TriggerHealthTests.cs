@@ -1,4 +1,4 @@
-using System.Text.Json.Nodes;
+using Dynamo.Telemetry;
 
 namespace Dynamo.Http.Tests;
 
@@ -10,15 +10,13 @@ public sealed class TriggerHealthTests
     [InlineData(7_200, null)]
     public void Only_a_recent_dead_letter_is_a_finding(double age, string? check)
     {
-        var trigger = new JsonObject
+        var trigger = new TriggerSummary("orders", "mail", new("http://handler"), TriggerSummary.Active)
         {
-            ["table"] = "orders",
-            ["name"] = "mail",
-            ["lag_seconds"] = 0.0,
-            ["dead_letters"] = 1,
-            ["last_dead_letter_seconds"] = age,
+            LagSeconds = 0,
+            DeadLetters = 1,
+            LastDeadLetterSeconds = age,
         };
-        var findings = TriggerHealth.Of(new JsonObject { ["triggers"] = new JsonArray(trigger) });
+        var findings = TriggerHealth.Of([trigger]);
         Assert.Equal(check, findings.SingleOrDefault()?.Check);
     }
 }

@@ -185,6 +185,7 @@ public sealed class EveryRouteTests(ITestOutputHelper output) : IAsyncLifetime
         await _node.Get("/admin/overview", until: "'node2','state':'ok'");
         await _node.Get("/admin/top", until: "orders");
         await _node.Get("/admin/safety", until: "node2");
+        await _node.Get("/admin/health", until: "ordinary_buckets");
         await _node.Get("/admin/safe-to-stop?allow_downtime=true");
         await Preview("weight", "{'node':'node2','weight':2}");
         await Preview("leave", "{'node':'node2'}");

@@ -22,6 +22,27 @@ public sealed class HealthDrillTests
     }
 
     [Theory]
+    [InlineData(nameof(StatusDrill.Fault.Crash), 1, null)]
+    [InlineData(nameof(StatusDrill.Fault.Crash), 2, "conceal-outage")]
+    [InlineData(nameof(StatusDrill.Fault.Isolation), 2, "conceal-outage")]
+    [InlineData(nameof(StatusDrill.Fault.FullDisk), 2, null)]
+    [InlineData(nameof(StatusDrill.Fault.RingChange), 1, "report-copy-as-outage")]
+    public void The_status_matches_what_clients_experience(string fault, int nodes, string? bug)
+    {
+        Assert.Empty(Judge(mutant: null).Findings);
+        if (bug is null) return;
+        var verdict = Judge(Simulations.FindBug(bug)!.Make(new Prng(1)));
+        Assert.Equal(SafetyAuditor.Name, Assert.Single(verdict.Findings).Checker);
+
+        Verdict Judge(Mutant? mutant)
+        {
+            var result = new Verdict();
+            new StatusDrill(CalmCluster(mutant, newcomers: 1), result).Run(Enum.Parse<StatusDrill.Fault>(fault), nodes);
+            return result;
+        }
+    }
+
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public void A_failing_job_is_reported_unless_a_bug_is_planted(bool hasBug)
@@ -47,19 +68,28 @@ public sealed class HealthDrillTests
 
     private static Verdict Drill(HealthDrill.Fault fault, Mutant? mutant)
     {
-        var environment = Simulations.Generate(seed: 4, Simulations.FindProfile(Simulations.Tables)!, nodes: 3) with
-        {
-            Faults = [],
-            Settings = NodeSettings.Standard,
-        };
-        var simulator = new Simulator(environment, mutant, new Trace(null));
-        var (cluster, verdict) = (new ConsistentCluster(simulator), new Verdict());
+        var verdict = new Verdict();
+        Assert.Null(new HealthDrill(CalmCluster(mutant), verdict).Run(fault));
+        return verdict;
+    }
+
+    private static Simulator CalmCluster(Mutant? mutant, int? newcomers = null)
+    {
+        var environment = Simulations.Generate(seed: 4, Simulations.FindProfile(Simulations.Tables)!, nodes: 3);
+        var simulator = new Simulator(
+            environment with
+            {
+                Faults = [],
+                Settings = NodeSettings.Standard,
+                Newcomers = newcomers ?? environment.Newcomers,
+            },
+            mutant, new Trace(null));
+        var cluster = new ConsistentCluster(simulator);
         Assert.Null(cluster.Start());
         cluster.HealAll();
 
         // A journal counts as incomplete just after its node has started.
         simulator.Run(30 * SimulatedTime.Second);
-        Assert.Null(new HealthDrill(simulator, verdict).Run(fault));
-        return verdict;
+        return simulator;
     }
 }

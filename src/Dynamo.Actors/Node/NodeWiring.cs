@@ -20,6 +20,7 @@ internal sealed class NodeWiring : IMailboxes
         (Options, Store, Clock, Identity, _actors) = (options, store, clock, identity, actors);
         Telemetry = new NodeTelemetry(
             Self, Founding, "akka", store, new TelemetryOptions { Log = log, TraceKeys = options.TraceKeys });
+        Telemetry.MaxHints = Settings.MaxHintsPerOwner;
         Telemetry.SendToPeer = (to, message) => Actors.Peers.Tell(new Effect.Send(to, message));
         Summaries = new SummaryCollector(Self, Telemetry.Summarize, Telemetry.SendToPeer);
         State = new NodeState(new ClusterKeys(Founding, [options.ClusterKey, .. options.OtherClusterKeys]), backup);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Dynamo.Cli.Http;
+using Dynamo.Http;
 using Dynamo.Platform;
 using Dynamo.Storage;
 

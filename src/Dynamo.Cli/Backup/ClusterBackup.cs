@@ -1,5 +1,6 @@
 using Dynamo.Cli.Http;
 using Dynamo.Core;
+using Dynamo.Http;
 using Dynamo.Storage;
 using Spectre.Console;
 
@@ -117,6 +118,7 @@ internal sealed class ClusterBackup(
         List<BackupMember> members, SnapshotSession? session, CancellationToken cancel)
     {
         var staged = new StagedBackup?[members.Count];
+        var progress = new WaitProgress(terminal.Error);
         await (terminal.IsInteractive && !printsJson ? terminal.Pretty.Progress().StartAsync(All) : All(null));
         var admitted = new List<StagedBackup>();
         foreach (var backup in staged.OfType<StagedBackup>())
@@ -140,7 +142,11 @@ internal sealed class ClusterBackup(
                 staged[i] = await _downloader.Run(member.Client, member.Name, session, Show, cancel));
             if (session is not null && staged[i] is null) await session.Close(member);
 
-            void Show(long done, long total) => bar?.MaxValue(Math.Max(1, total)).Value(done);
+            void Show(long done, long total)
+            {
+                if (bar is not null) bar.MaxValue(Math.Max(1, total)).Value(done);
+                else progress.Report($"{member.Name} has sent {Size(done)} of {Size(total)}.");
+            }
         }));
     }
 

@@ -4,7 +4,7 @@ using Dynamo.Cli.Backup;
 using Dynamo.Cli.Http;
 using Dynamo.Cli.Offsite;
 using Dynamo.Core;
-using Spectre.Console;
+using Dynamo.Http;
 
 namespace Dynamo.Cli.Commands;
 
@@ -114,16 +114,20 @@ internal static class BackupCommand
             var body = new JsonObject { ["folder"] = parse.GetValue(to) };
             if (parse.GetValue(rate) is { } mibPerSecond) body["rate"] = (long)mibPerSecond << 20;
             var path = parse.GetValue(force) ? "/admin/backup?force=true" : "/admin/backup";
-            var response = await client.Json(HttpMethod.Post, path, body, cancel);
-            response = session.Terminal.IsInteractive && !session.WantsJson(parse)
-                ? await session.Terminal.Pretty.Progress().StartAsync(bars => Follow(client, response, bars.AddTask(Markup.Escape(wanted)), cancel))
-                : await Follow(client, response, null, cancel);
-            var backup = response["backup"];
-            var error = backup?["error"]?.ToString();
+            var started = await client.Json(HttpMethod.Post, path, body, cancel);
+            var backup = client.Deserialize<BackupStatusResponse>(started, path).Backup;
+            for (var progress = new WaitProgress(session.Terminal.Error); backup is { Running: true };)
+            {
+                progress.Report($"{backup.Bytes:N0} of {backup.BytesInAll:N0} bytes are copied.");
+                await Task.Delay(PollInterval, Time, cancel);
+                backup = (await client.Json<BackupStatusResponse>("/admin/backup", cancel)).Backup;
+            }
+
             if (session.WantsJson(parse)) session.Terminal.Json(backup);
-            else if (error is null) session.Terminal.Text.WriteLine($"{wanted} is backed up in {backup?["folder"]}, {backup?["bytes"]} bytes.");
-            if (error is not null) session.Terminal.Error.WriteLine(error);
-            return error is null ? ExitCode.Success : ExitCode.Failure;
+            else if (backup?.Error is null)
+                session.Terminal.Text.WriteLine($"{wanted} is backed up in {backup?.Folder}, {backup?.Bytes} bytes.");
+            if (backup?.Error is { } error) session.Terminal.Error.WriteLine(error);
+            return backup?.Error is null ? ExitCode.Success : ExitCode.Failure;
         });
         return command;
     }
@@ -147,7 +151,7 @@ internal static class BackupCommand
     {
         try
         {
-            var problems = (await safety.Problems(cancel) ?? []).Where(static p => p.EndangersKeys).ToList();
+            var problems = ((await safety.SettledSurvey(cancel))?.Problems ?? []).Where(p => p.EndangersKeys).ToList();
             foreach (var problem in problems) error.WriteLine($"The backups may lack keys. {problem}");
             return problems.Count == 0;
         }
@@ -156,19 +160,5 @@ internal static class BackupCommand
             error.WriteLine($"The backups may lack keys. {failure.Message}");
             return false;
         }
-    }
-
-    private static async Task<JsonNode> Follow(NodeClient client, JsonNode response, ProgressTask? bar, CancellationToken cancel)
-    {
-        while (response["backup"]?["running"]?.GetValue<bool>() == true)
-        {
-            await Task.Delay(PollInterval, Time, cancel);
-            response = await client.Json("/admin/backup", cancel);
-            if (bar is null || response["backup"] is not { } backup) continue;
-            bar.MaxValue = Math.Max(1, backup["bytes_in_all"]!.GetValue<long>());
-            bar.Value = backup["bytes"]!.GetValue<long>();
-        }
-
-        return response;
     }
 }

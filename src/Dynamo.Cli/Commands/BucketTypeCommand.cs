@@ -43,6 +43,7 @@ internal static class BucketTypeCommand
 
         Examples:
           dynamo bucket-type accept-loss accounts --confirm
+          dynamo bucket-type accept-loss --tables --confirm
 
         Exit codes:
           0  every partition of the type serves requests
@@ -118,21 +119,24 @@ internal static class BucketTypeCommand
     private static DocumentedCommand AcceptLoss(Session session)
     {
         const string summary = "Reopen the keys of a consistent type that have lost a majority of their owners.";
-        var type = Type();
+        var type = new Argument<string>("TYPE") { Description = "The type.", Arity = ArgumentArity.ZeroOrOne };
+        var tables = new Option<bool>("--tables") { Description = "Reopen the tables of the DynamoDB API." };
         var confirm = new Option<bool>("--confirm") { Description = "Confirm that acknowledged writes may be lost." };
-        var command = new DocumentedCommand("accept-loss", summary, AcceptLossDetails) { type, confirm };
+        var command = new DocumentedCommand("accept-loss", summary, AcceptLossDetails) { type, tables, confirm };
         session.Bind(command, async (parse, node, cancel) =>
         {
+            if (parse.GetValue(tables) == parse.GetValue(type) is not null)
+                throw new CommandFailure(ExitCode.Usage, "Specify either TYPE or --tables.");
+            var name = parse.GetValue(type) ?? TableType.Name;
             if (!parse.GetValue(confirm))
                 throw new CommandFailure(
                     ExitCode.Usage,
                     "Accepting a loss can discard acknowledged writes, and parts of transactions. "
-                    + (parse.GetValue(type) == TableType.Name ? $"{RestorePlan.HistoryWarning} " : "")
-                    + "Add --confirm to proceed.");
-            var body = new JsonObject { ["type"] = parse.GetValue(type) };
-            var done = " serves requests on every partition" + (parse.GetValue(type) == TableType.Name
-                ? ". Global indexes reject queries while 'dynamo status' shows their backfill"
-                : "");
+                    + (name == TableType.Name ? $"{RestorePlan.HistoryWarning} " : "") + "Add --confirm to proceed.");
+            var body = new JsonObject { ["type"] = name };
+            var done = name != TableType.Name ? $"{name} serves requests on every partition"
+                : "The table data serves requests on every partition. "
+                    + "Global indexes reject queries while 'dynamo status' shows their backfill";
 
             // The merge can take hours. Repeating the first request could accept a later loss without confirmation.
             var retry = new TransientRetry(TimeSpan.FromMinutes(1));
@@ -224,12 +228,12 @@ internal static class BucketTypeCommand
         Session session, ParseResult parse, NodeClient node, string verb, JsonObject body, string done, CancellationToken cancel)
     {
         await node.Send(HttpMethod.Post, $"{Types}/{verb}", body, cancel);
-        await Report(session, parse, body, done);
+        await Report(session, parse, body, (string)body["type"]! + done);
     }
 
     private static async Task Report(Session session, ParseResult parse, JsonObject body, string done)
     {
         if (session.WantsJson(parse)) session.Terminal.Json(body);
-        else await session.Terminal.Text.WriteLineAsync((string)body["type"]! + done);
+        else await session.Terminal.Text.WriteLineAsync(done);
     }
 }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Dynamo.Cli.Http;
+using Dynamo.Http;
 using Spectre.Console;
 
 namespace Dynamo.Cli.Commands;
@@ -94,13 +95,13 @@ internal static class ClusterStatusCommand
 
     /// <summary>Returns the membership in a response.</summary>
     /// <exception cref="CommandFailure">The node did not report one.</exception>
-    public static MembershipDocument Membership(ClusterMembershipResponse response) => response.Membership
+    public static MembershipDocument Membership(ClusterResponse response) => response.Membership
         ?? throw new CommandFailure(ExitCode.Unavailable, $"{response.Self} cannot report its membership.");
 
     private static async Task Show(
         Terminal terminal, NodeClient node, NodeAccess? access, JsonNode document, CancellationToken cancel)
     {
-        var cluster = node.Deserialize<ClusterMembershipResponse>(document, ClusterCommand.Path);
+        var cluster = node.Deserialize<ClusterResponse>(document, ClusterCommand.Path);
         var membership = Membership(cluster);
         var isChanging = membership.Next is not null || membership.Nodes.Any(static row => row.Step == "leaving");
         var progress = await new MembershipChangeMonitor(node, access).QueryAll(cluster, membership, cancel);
@@ -197,61 +198,14 @@ internal static class ClusterCommitCommand
                 HttpMethod.Post, path, planId is null ? null : new JsonObject { ["based_on"] = planId }, cancel);
             var (terminal, json) = (session.Terminal, session.WantsJson(parse));
             if (!json) PlanOutput.Summarize(terminal, node.Deserialize<PlanDocument>(document, path));
-            IReadOnlyList<SafetyFinding> problems = [];
-            if (parse.GetValue(wait))
-            {
-                var monitor = new MembershipChangeMonitor(node, session.Access(parse));
-                await (json ? monitor.Run(static _ => { }, cancel)
-                    : terminal.IsInteractive ? Watch(terminal, monitor, cancel)
-                    : monitor.Run(new StepPrinter(terminal).Show, cancel));
-                if (!json) terminal.Text.WriteLine("Settled: every node uses the new ring.");
-                problems = await monitor.AwaitGroups(json ? static _ => { } : terminal.Text.WriteLine, cancel);
-            }
-
+            var problems = !parse.GetValue(wait) ? [] : await new MembershipChangeMonitor(node, session.Access(parse))
+                .Run(json ? TextWriter.Null : terminal.Text, cancel);
             document["settled"] = parse.GetValue(wait);
             if (json) terminal.Json(document);
             foreach (var problem in problems) terminal.Error.WriteLine(problem.ToString());
             return problems.Count == 0 ? ExitCode.Success : ExitCode.Failure;
         });
         return command;
-    }
-
-    private static Task Watch(Terminal terminal, MembershipChangeMonitor monitor, CancellationToken cancel) => terminal.Pretty
-        .Progress()
-        .Columns(new TaskDescriptionColumn { Alignment = Justify.Left }, new ProgressBarColumn())
-        .StartAsync(bars =>
-        {
-            var known = new Dictionary<string, ProgressTask>();
-            return monitor.Run(
-                statuses =>
-                {
-                    foreach (var status in statuses)
-                    {
-                        if (!known.TryGetValue(status.Name, out var bar)) known[status.Name] = bar = bars.AddTask("", maxValue: 1);
-                        bar.Description = Markup.Escape(status.ToString());
-                        bar.MaxValue = Math.Max(bar.MaxValue, status.TransfersLeft ?? 0);
-                        var left = status.Step == "unaware" ? bar.MaxValue : status.TransfersLeft ?? bar.MaxValue;
-                        bar.Value = status.IsSettled ? bar.MaxValue : bar.MaxValue - left;
-                    }
-                },
-                cancel);
-        });
-
-    /// <summary>Non-interactive progress output: one line whenever a node reaches a new step.</summary>
-    internal sealed class StepPrinter(Terminal terminal)
-    {
-        private readonly Dictionary<string, string> _last = [];
-
-        public void Show(IReadOnlyList<NodeChangeProgress> statuses)
-        {
-            foreach (var status in statuses)
-            {
-                if (_last.GetValueOrDefault(status.Name) == status.Step) continue;
-                _last[status.Name] = status.Step;
-                terminal.Text.WriteLine(status.ToString());
-                if (status.Step == "missing") terminal.Error.WriteLine(NodeStepDocument.MissingNodeRemedy(status.Name));
-            }
-        }
     }
 }
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Dynamo.Cli.Http;
 using Dynamo.Core;
+using Dynamo.Http;
 
 namespace Dynamo.Cli.Commands;
 
@@ -99,7 +100,7 @@ internal sealed class ClusterResize(Session session, ParseResult parse, NodeClie
         // A node that is starting with an empty disk knows only the initial members.
         using var ready = await node.SendUnchecked(HttpMethod.Get, "/health/ready", "", cancel);
         await ready.EnsureSuccess(cancel);
-        var cluster = await node.Json<ClusterMembershipResponse>(ClusterCommand.Path, cancel);
+        var cluster = await node.Json<ClusterResponse>(ClusterCommand.Path, cancel);
         if (keep?.Contains(cluster.Self) == false)
             throw Failure($"{cluster.Self} is not among the nodes to keep. Set --url to a node that stays.");
         return ClusterStatusCommand.Membership(cluster);
@@ -134,10 +135,8 @@ internal sealed class ClusterResize(Session session, ParseResult parse, NodeClie
 
     private async Task<MembershipDocument> Settle()
     {
-        var (terminal, json) = (session.Terminal, session.WantsJson(parse));
-        var monitor = new MembershipChangeMonitor(node, session.Access(parse));
-        await monitor.Run(json ? static _ => { } : new ClusterCommitCommand.StepPrinter(terminal).Show, cancel);
-        var problems = await monitor.AwaitGroups(json ? static _ => { } : terminal.Text.WriteLine, cancel);
+        var output = session.WantsJson(parse) ? TextWriter.Null : session.Terminal.Text;
+        var problems = await new MembershipChangeMonitor(node, session.Access(parse)).Run(output, cancel);
         return problems.Count == 0 ? await Read() : throw Failure(string.Join('\n', problems));
     }
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Dynamo.Cli.Http;
+using Dynamo.Http;
 
 namespace Dynamo.Cli.Commands;
 

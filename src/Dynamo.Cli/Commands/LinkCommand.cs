@@ -5,6 +5,7 @@ using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using Dynamo.Cli.Http;
 using Dynamo.Core;
+using Dynamo.Http;
 using Spectre.Console;
 
 namespace Dynamo.Cli.Commands;

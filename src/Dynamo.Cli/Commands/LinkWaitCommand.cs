@@ -57,15 +57,17 @@ internal static class LinkWaitCommand
             var link = cluster.Link ?? throw new CommandFailure(
                 ExitCode.Failure, $"The cluster {cluster.Name} is not linked. See 'dynamo link add --help'.");
             var unreplicated = await local.ReadUnreplicated(cancel);
+            var progress = new WaitProgress(session.Terminal.Error);
             var pending = IsBlocked() && unreplicated.Error is null
                 ? []
-                : await Wait(local, TimeSpan.FromSeconds(seconds), cancel);
+                : await Wait(local, TimeSpan.FromSeconds(seconds), progress, cancel);
             // The nodes that store the catalog may have returned during the wait.
             if (unreplicated.Error is not null && pending.Count == 0)
                 unreplicated = await local.ReadUnreplicated(cancel);
             var terminal = session.Terminal;
             var left = TimeSpan.FromSeconds(seconds) - Time.GetElapsedTime(began);
-            var global = IsBlocked() ? [] : await new ReplicaClient(node).Wait(unreplicated.GlobalTables, left, cancel);
+            var global = IsBlocked() ? []
+                : await new ReplicaClient(node).Wait(unreplicated.GlobalTables, left, progress, cancel);
             pending.AddRange(global.SelectMany(static table =>
                 table.Pending.Select(reason => new PendingNode($"table {table.Table}", reason))));
             var isVerified = pending.Count == 0 && !IsBlocked();
@@ -113,7 +115,7 @@ internal static class LinkWaitCommand
     // Returns the nodes that have not confirmed. A write may exist only as a hint, which no barrier covers, so the
     // barriers start only after every node has reported that it has no hints. If any barrier is lost, all start again.
     private static async Task<List<PendingNode>> Wait(
-        LinkedClusterClient local, TimeSpan timeout, CancellationToken cancel)
+        LinkedClusterClient local, TimeSpan timeout, WaitProgress progress, CancellationToken cancel)
     {
         var began = Time.GetTimestamp();
         List<string> started = [];
@@ -131,6 +133,7 @@ internal static class LinkWaitCommand
             var isStarted = started.Count > 0;
             if (isStarted && nodes.TrueForAll(static node => node.Barrier!.IsComplete)) return [];
             if (Time.GetElapsedTime(began) >= timeout) return Pending(nodes, isStarted);
+            progress.Report(string.Join(' ', Pending(nodes, isStarted).Select(n => $"{n.Node}: {n.Reason}")));
             await Task.Delay(PollInterval, Time, cancel);
         }
 

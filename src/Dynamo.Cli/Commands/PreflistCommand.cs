@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Dynamo.Cli.Http;
+using Dynamo.Http;
 using Spectre.Console;
 
 namespace Dynamo.Cli.Commands;

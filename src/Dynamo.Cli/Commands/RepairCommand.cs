@@ -1,7 +1,9 @@
 using System.CommandLine;
 using System.Text.Json.Serialization;
+using Dynamo.Cli.Diagnosis;
 using Dynamo.Cli.Http;
 using Dynamo.Core;
+using Dynamo.Http;
 using Spectre.Console;
 
 namespace Dynamo.Cli.Commands;
@@ -36,8 +38,6 @@ internal static class RepairCommand
           4  a node reported that it is unavailable
         """;
 
-    private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(10);
-
     public static Command Create(Session session)
     {
         var names = new Argument<string[]>("NODE")
@@ -67,14 +67,15 @@ internal static class RepairCommand
             List<NodeRepair> repairs =
                 [.. selected.Select(m => new NodeRepair(m, members) { NeedsOnlyScrub = replaced is not null })];
             var (terminal, json, waits) = (session.Terminal, session.WantsJson(parse), !parse.GetValue(noWait));
+            var activity = new MemberActivity(node, session.Access(parse));
+            var progress = new WaitProgress(json ? TextWriter.Null : terminal.Text, activity.Describe);
             await (!waits ? Task.WhenAll(repairs.Select(r => r.Begin(cancel)))
-                : json ? Task.WhenAll(repairs.Select(r => r.Run(static _ => { }, cancel)))
-                : terminal.IsInteractive ? Watch(terminal, repairs, cancel)
-                : Log(terminal, repairs, cancel));
+                : terminal.IsInteractive && !json ? Watch(terminal, repairs, cancel)
+                : Task.WhenAll(repairs.Select(r => r.Run(Log, cancel))));
 
             // A voter that cannot rebuild a corrupt row copies its group again, so the groups come first.
             var safety = new SafetyClient(node, session.Access(parse));
-            IReadOnlyList<SafetyFinding> problems = [];
+            IReadOnlyList<SafetyProblem> problems = [];
             if (waits && repairs.Max(static r => r.Code) <= ExitCode.Failure)
             {
                 var hasCorruptRows = repairs.Exists(static r => r.Scrub?.CorruptLeft > 0);
@@ -88,8 +89,11 @@ internal static class RepairCommand
             foreach (var problem in problems) terminal.Error.WriteLine(problem.ToString());
             return Math.Max(repairs.Max(static r => r.Code), problems.Count > 0 ? ExitCode.Failure : ExitCode.Success);
 
-            Task<IReadOnlyList<SafetyFinding>> AwaitGroups() => safety.AwaitGroups(
-                name => repairs.Exists(r => r.Name == name), json ? static _ => { } : terminal.Text.WriteLine, cancel);
+            void Log(NodeRepair _) =>
+                progress.Report(string.Join(", ", repairs.Select(r => $"{r.Name} {r.Fraction:P0}")));
+
+            Task<IReadOnlyList<SafetyProblem>> AwaitGroups() =>
+                safety.AwaitGroups(name => repairs.Exists(r => r.Name == name), progress, cancel);
         });
         return command;
     }
@@ -109,16 +113,6 @@ internal static class RepairCommand
             throw new CommandFailure(ExitCode.Usage, "--before-replacing selects all other nodes; omit NODE.");
         return cluster.Members.Except(SelectMembers(cluster, [replaced])).ToList() is [_, ..] others ? others
             : throw new CommandFailure(ExitCode.Failure, $"{replaced} is the only member. Back it up instead.");
-    }
-
-    private static async Task Log(Terminal terminal, List<NodeRepair> repairs, CancellationToken cancel)
-    {
-        var all = Task.WhenAll(repairs.Select(r => r.Run(static _ => { }, cancel)));
-        using var progress = new PeriodicTimer(ProgressInterval, Time);
-        while (await Task.WhenAny(all, progress.WaitForNextTickAsync(CancellationToken.None).AsTask()) != all)
-            await terminal.Text.WriteLineAsync(
-                string.Join(", ", repairs.Select(static r => $"{r.Name} {r.Fraction:P0}")));
-        await all;
     }
 
     private static Task Watch(Terminal terminal, List<NodeRepair> repairs, CancellationToken cancel) => terminal.Pretty

@@ -136,7 +136,8 @@ internal sealed class ReplicaCommand(Session session)
             var (client, seconds, named) = (new ReplicaClient(node), parse.GetValue(timeout), parse.GetValue(_tables));
             if (seconds is < 1 or > MaxTimeoutSeconds)
                 throw new CommandFailure(ExitCode.Usage, $"--timeout must be 1 to {MaxTimeoutSeconds}, not {seconds}.");
-            var all = await client.Wait(await client.Tables(named, cancel), TimeSpan.FromSeconds(seconds), cancel);
+            var all = await client.Wait(
+                await client.Tables(named, cancel), TimeSpan.FromSeconds(seconds), new(session.Terminal.Error), cancel);
             var global = all.Where(static table => table is not { Regions: [], Pending: [] }).ToList();
             var local = all.Except(global).Select(static table => table.Table).ToList();
             var isVerified = global.Count > 0 && global.TrueForAll(static table => table.Pending.Count == 0)

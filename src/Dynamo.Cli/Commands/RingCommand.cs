@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using Dynamo.Cli.Http;
+using Dynamo.Http;
 using Spectre.Console;
 
 namespace Dynamo.Cli.Commands;
@@ -34,7 +35,7 @@ internal static class RingCommand
         session.Bind(command, async (parse, node, cancel) =>
         {
             var ring = await node.Json<RingResponse>("/admin/ring", cancel);
-            if (session.WantsJson(parse)) session.Terminal.Json(ring);
+            if (session.WantsJson(parse)) session.Terminal.Json(new { ring.Partitions, ring.Owners });
             else Draw(session.Terminal, ring);
             return ExitCode.Success;
         });

@@ -5,6 +5,7 @@ using Dynamo.Cli.Http;
 using Dynamo.Core;
 using Dynamo.Http;
 using Spectre.Console;
+using static Dynamo.Core.SafetyProblemKind;
 
 namespace Dynamo.Cli.Commands;
 
@@ -13,9 +14,9 @@ internal static class StatusCommand
     private const string Summary = "Show the nodes, any problems, and the actions to take.";
 
     private const string Details = """
-        The output ends with a list of actions, most urgent first, or "Nothing to do.". They are the findings of the
-        health checks (docs/reference/health.md), including checks that could not run. The command waits up to five
-        seconds for nodes that are catching up.
+        The output ends with the impact on requests, and then each cause with its action, or "Nothing to do.". They are
+        the findings of the health checks (docs/reference/health.md), including checks that could not run. The
+        command waits up to five seconds for nodes that are catching up.
 
         Reachability is the view of the node at --url; each node reports its other columns itself. Hints are writes
         stored for nodes that were unreachable. The tables of the DynamoDB API are listed below the nodes, with
@@ -35,134 +36,134 @@ internal static class StatusCommand
 
     public static Command Create(Session session)
     {
-        var command = new DocumentedCommand("status", Summary, Details);
+        var verbose = new Option<bool>("--verbose") { Description = "Also list the findings that follow from others." };
+        var command = new DocumentedCommand("status", Summary, Details) { verbose };
         session.Bind(command, async (parse, node, cancel) =>
         {
             var health = await ClusterHealth.Read(node, session.Access(parse), cancel);
-            var (cluster, rows, problems, tables, _) = health;
-            var findings = ClusterFindings.Of(health);
-            List<string> actions = [.. ActionsOf(findings)];
+            var diagnosis = health.Diagnose();
             if (session.WantsJson(parse))
             {
-                var (nodes, safeToStop) = (rows.Select(Document), problems is null ? (bool?)null : problems.Count == 0);
-                session.Terminal.Json(new
-                {
-                    cluster.Name,
-                    cluster.Id,
-                    Nodes = nodes,
-                    tables.Tables,
-                    tables.DeletedTables,
-                    tables.Tasks,
-                    tables.DamagedBackups,
-                    tables.Offsite,
-                    health.TableOutage,
-                    SafeToStop = safeToStop,
-                    Actions = actions,
-                    Findings = HealthJson.Write(findings),
-                });
+                session.Terminal.Json(Document(health, diagnosis));
             }
             else
             {
-                Show(session.Terminal, health, findings, actions);
+                ShowCluster(session.Terminal, health);
+                ShowDiagnosis(session.Terminal.Text, diagnosis, parse.GetValue(verbose));
             }
 
-            return actions.Count == 0 ? ExitCode.Success : ExitCode.Failure;
+            return diagnosis.State == ClusterDiagnosis.Healthy ? ExitCode.Success : ExitCode.Failure;
         });
         return command;
     }
 
-    private static IEnumerable<string> ActionsOf(IEnumerable<HealthFinding> findings) => findings
-        .Where(static finding => finding.NeedsAction).GroupBy(static finding => (finding.Severity, finding.Check))
-        .SelectMany(static alike => alike.Take(MaxPerCheck)).Select(static finding => finding.ToString());
-
-    private static void Show(
-        Terminal terminal, ClusterHealth health, IEnumerable<HealthFinding> findings, List<string> actions)
+    private static void ShowDiagnosis(TextWriter output, ClusterDiagnosis diagnosis, bool isVerbose)
     {
-        var (cluster, rows, problems, tables, _) = health;
+        foreach (var note in diagnosis.Findings.Where(static finding => !finding.NeedsAction)) output.WriteLine(note);
+        var survey = diagnosis.Survey;
+        output.WriteLine($"{SafetySummary(survey)} {TerminalText.Escape(survey?.Caution ?? "")}".TrimEnd());
+        output.WriteLine(diagnosis.Summary);
+        if (diagnosis.State == ClusterDiagnosis.Healthy)
+            output.WriteLine(survey?.Has(RingChanging) == true ? "Wait for the membership change." : "Nothing to do.");
+        foreach (var (index, cause) in (isVerbose ? diagnosis.Causes : FirstCauses(diagnosis)).Index())
+        {
+            output.WriteLine($"{index + 1}. {cause}");
+            var effects = diagnosis.ConsequencesOf(cause).ToList();
+            var follow = effects.Count == 1 ? "finding follows" : "findings follow";
+            if (isVerbose) effects.ForEach(effect => output.WriteLine($"   - {effect}"));
+            else if (effects.Count > 0) output.WriteLine($"   {effects.Count} other {follow} from this (--verbose).");
+        }
+    }
+
+    private static IEnumerable<HealthFinding> FirstCauses(ClusterDiagnosis diagnosis) => diagnosis.Causes
+        .GroupBy(static cause => (cause.Severity, cause.Check)).SelectMany(static alike => alike.Take(MaxPerCheck));
+
+    private static void ShowCluster(Terminal terminal, ClusterHealth health)
+    {
+        var (cluster, rows, survey, tables, _) = health;
         var topology = TopologyColumns.Of([.. rows.Select(static row => (row.Member.Zone, row.Member.RoundTripMs))]);
         var table = new Table().RoundedBorder()
             .AddColumns(["node", "reachable", .. topology.Columns, "url", "runtime", "share", "keys", "tombstones", "hints", "storage"]);
-        foreach (var row in rows)
+        foreach (var (member, report, _, _) in rows)
             table.AddRow([
-                Markup.Escape(row.Member.Name),
-                row.Member.Reachable ? "[green]yes[/]" : "[red]no[/]",
-                .. topology.Cells(row.Member.Zone, row.Member.RoundTripMs),
-                Markup.Escape(row.Member.Url),
-                Runtime(row.Report),
-                $"{row.Member.Share}",
-                Cell(row.Report?["keys"]),
-                Cell(row.Report?["tombstones"]),
-                Hints(row.Report?["hints"] as JsonObject),
-                Storage(row.Report?["storage"]),
+                Cell(member.Name),
+                member.Reachable ? "[green]yes[/]" : "[red]no[/]",
+                .. topology.Cells(member.Zone, member.RoundTripMs),
+                Cell(member.Url),
+                Cell(report is { Runtime: "akka", Build: { } build } ? $"akka, {build}" : report?.Runtime),
+                Cell(member.Share),
+                Cell(report?.Keys),
+                Cell(report?.Tombstones),
+                Cell(report?.Hints is { } hints ? Hints(hints) : null),
+                report?.Storage?.Error is { } error ? $"[red]{Cell(error)}[/]" : Cell(report?.Storage?.Engine),
             ]);
         terminal.Text.WriteLine($"cluster {cluster.Name}, id {cluster.Id}");
         if (cluster.Membership?.Absence is { Length: > 0 } absence) terminal.Text.WriteLine($"! {absence}");
         terminal.Pretty.Write(table);
-        if (NodeVersions.Summary([.. rows.Select(static row => row.Report)]) is { } version)
-            terminal.Text.WriteLine(version);
         // A request to a node that is known to be unreachable is expected to fail.
         foreach (var row in rows.Where(r => r.Error is not null && r.Member.Reachable))
             terminal.Error.WriteLine($"{row.Member.Name}: {row.Error}");
-        foreach (var note in MembershipNotes(cluster)) terminal.Text.WriteLine(note);
-        foreach (var note in TransferNotes.Of(rows.Select(static row => row.Report))) terminal.Text.WriteLine(note);
-        foreach (var note in findings.Where(static finding => !finding.NeedsAction)) terminal.Text.WriteLine(note);
-        if (TransactionNotes.Summary([.. rows.Select(static row => row.Report)]) is { } transactions)
-            terminal.Text.WriteLine(transactions);
-        if (DiskNotes.Reusable(rows.Select(static row => row.Report)) is { } space) terminal.Text.WriteLine(space);
-        foreach (var line in tables.Lines()) terminal.Text.WriteLine(line);
+        foreach (var line in MembershipNotes(cluster).Concat(NodeNotes.Of(health.Reports))
+            .Concat(TableNotes.Of(tables, survey?.TableOutage))) terminal.Text.WriteLine(line);
         if (EncryptionChecks.OfCluster(health.Reports) is { } encryption)
             terminal.Text.WriteLine($"{encryption.Sentence} {encryption.Advice}".TrimEnd());
-        terminal.Text.WriteLine($"{SafetySummary(problems)} {TerminalText.Escape(health.Caution ?? "")}".TrimEnd());
-        if (actions.Count == 0)
-            terminal.Text.WriteLine(health.IsRingChanging ? "Wait for the membership change." : "Nothing to do.");
-        for (var i = 0; i < actions.Count; i++) terminal.Text.WriteLine($"{i + 1}. {actions[i]}");
     }
 
-    private static string Runtime(JsonNode? report) => Cell(report?["runtime"]) switch
-    {
-        "akka" when report?["build"] is { } build => $"akka, {Cell(build)}",
-        var runtime => runtime,
-    };
+    private static string Cell(object? value) => Markup.Escape($"{value ?? "-"}");
 
-    private static string Cell(JsonNode? value) => Markup.Escape(value?.ToString() ?? "-");
+    private static string Hints(IReadOnlyDictionary<string, long> byOwner) => string.Join(
+        ", ", byOwner.Where(static h => h.Value > 0).Select(static h => $"{h.Value} for {h.Key}").DefaultIfEmpty("0"));
 
-    private static string Hints(JsonObject? byOwner)
+    // The nodes' documents are passed on unchanged, so that they keep the fields of later releases.
+    private static object Document(ClusterHealth health, ClusterDiagnosis diagnosis)
     {
-        if (byOwner is null) return "-";
-        var waiting = byOwner
-            .Where(h => h.Value is not null && h.Value.ToString() != "0")
-            .Select(h => $"{h.Value} for {h.Key}")
-            .ToList();
-        return waiting.Count == 0 ? "0" : Markup.Escape(string.Join(", ", waiting));
+        var (cluster, rows, survey, _, listing) = health;
+        var outage = survey?.TableOutage;
+
+        // A node that does not report streams does not report outages either.
+        foreach (var table in survey?.Has(Unverified) == false ? listing?["tables"] as JsonArray ?? [] : [])
+        {
+            if ((bool?)table!["stream"] is not { } hasStream) continue;
+            table["unavailable_share"] = outage?.UnavailableShare ?? 0;
+            table["stream_delayed"] = outage is not null && hasStream;
+        }
+
+        return new
+        {
+            cluster.Name,
+            cluster.Id,
+            Nodes = rows.Select(static row => new
+            {
+                row.Member.Name,
+                row.Member.Weight,
+                row.Member.Zone,
+                row.Member.Share,
+                row.Member.Reachable,
+                row.Member.RoundTripMs,
+                row.Member.Url,
+                Status = row.Document,
+                row.Error,
+            }),
+            Tables = listing?["tables"],
+            DeletedTables = listing?["deleted_tables"],
+            Tasks = listing?["tasks"],
+            DamagedBackups = listing?["damaged_backups"],
+            Offsite = listing?["offsite"],
+            TableOutage = outage is null ? null : StatusJson.Write(outage),
+            SafeToStop = survey is null ? (bool?)null : survey.Problems.Count == 0,
+            diagnosis.State,
+            diagnosis.Summary,
+            diagnosis.Impact,
+            Actions = FirstCauses(diagnosis).Select(static cause => cause.ToString()),
+            Findings = StatusJson.Write(diagnosis.Findings),
+        };
     }
 
-    private static string Storage(JsonNode? storage)
-    {
-        if (storage is not JsonObject details) return Cell(storage);
-        return details["error"]?.ToString() is { Length: > 0 } error
-            ? $"[red]{Markup.Escape(error)}[/]"
-            : Cell(details["engine"]);
-    }
-
-    private static object Document(MemberReport row) => new
-    {
-        row.Member.Name,
-        row.Member.Weight,
-        row.Member.Zone,
-        row.Member.Share,
-        row.Member.Reachable,
-        row.Member.RoundTripMs,
-        row.Member.Url,
-        // The node's /admin/node response, unchanged; null if it did not respond.
-        Status = row.Report,
-        Error = row.Error,
-    };
-
-    private static string SafetySummary(IReadOnlyList<SafetyFinding>? problems) => problems switch
+    private static string SafetySummary(SurveyStatus? survey) => survey?.Problems switch
     {
         null => "Safe to stop a node: unknown, because no node runs version 0.5.0 or later.",
         [] => "Safe to stop a node: yes.",
-        [{ } first, ..] when first.Is(SafetyProblemKind.NoRedundancy) => $"Safe to stop a node: no. {first.Message}",
+        [{ Kind: NoRedundancy } first, ..] => $"Safe to stop a node: no. {first.Message}",
         _ => "Safe to stop a node: no.",
     };
 

@@ -1,7 +1,6 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
-using Dynamo.Cli.Diagnosis;
 using Dynamo.Core;
+using Dynamo.Telemetry;
 using Spectre.Console;
 
 namespace Dynamo.Cli.Commands;
@@ -23,25 +22,26 @@ internal static class TablesCommand
         var command = new DocumentedCommand("tables", Summary, Details);
         session.Bind(command, async (parse, node, cancel) =>
         {
-            var tables = TableNotes.Each((await node.Json("/admin/tables", cancel))["tables"]).ToList();
-            if (session.WantsJson(parse)) session.Terminal.Json(new { Tables = tables });
-            else if (tables.Count == 0) session.Terminal.Text.WriteLine("The cluster has no tables.");
+            const string path = "/admin/tables";
+            var document = await node.Json(path, cancel);
+            var tables = node.Deserialize<TableListing>(document, path).Tables;
+            if (session.WantsJson(parse)) session.Terminal.Json(new { Tables = document["tables"] });
+            else if (tables.IsEmpty) session.Terminal.Text.WriteLine("The cluster has no tables.");
             else session.Terminal.Pretty.Write(Grid(tables));
             return ExitCode.Success;
         });
         return command;
     }
 
-    private static Table Grid(List<JsonObject> tables)
+    private static Table Grid(IEnumerable<TableSummary> tables)
     {
         var grid = new Table().RoundedBorder().AddColumns("table", "status", "key", "items", "bytes", "indexes");
         foreach (var table in tables)
         {
             string[] cells =
             [
-                $"{table["name"]}", $"{table["status"]}".ToLowerInvariant(),
-                string.Join(", ", table["keys"] as JsonArray ?? []), Count(table["items"]), Count(table["bytes"]),
-                string.Join(", ", TableNotes.Each(table["indexes"]).Select(Index)),
+                table.Name, table.Status.ToLowerInvariant(), string.Join(", ", table.Keys ?? []), Count(table.Items),
+                Count(table.Bytes), string.Join(", ", table.Indexes.Select(Index)),
             ];
             grid.AddRow(cells.Select(static cell => new Text(TerminalText.Escape(cell))));
         }
@@ -50,8 +50,7 @@ internal static class TablesCommand
     }
 
     // A new table is usually still empty at its first count, so zero does not mean that it is now.
-    private static string Count(JsonNode? count) => (long?)count is > 0 and var n ? $"{n:N0}" : "none counted yet";
+    private static string Count(long? count) => count > 0 ? $"{count:N0}" : "none counted yet";
 
-    private static string Index(JsonObject index) =>
-        $"{index["name"]}{((bool?)index["backfilling"] == true ? " (backfilling)" : "")}";
+    private static string Index(IndexSummary index) => $"{index.Name}{(index.IsBackfilling ? " (backfilling)" : "")}";
 }

@@ -3,6 +3,7 @@ using System.Net;
 using System.Text.Json.Nodes;
 using Dynamo.Cli.Http;
 using Dynamo.Core;
+using Dynamo.Http;
 
 namespace Dynamo.Cli.Commands;
 

@@ -1,5 +1,7 @@
 using System.CommandLine;
+using Dynamo.Cli.Diagnosis;
 using Dynamo.Cli.Http;
+using Dynamo.Http;
 
 namespace Dynamo.Cli.Commands;
 
@@ -55,7 +57,6 @@ internal static class WaitCommand
         """;
 
     private const int DefaultTimeoutSeconds = 600, MaxTimeoutSeconds = 7 * 86_400;
-    private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(10);
 
     public static Command Create(Session session) =>
         new DocumentedCommand("wait", Summary, Details) { SafeToStop(session), HasData(session) };
@@ -81,7 +82,7 @@ internal static class WaitCommand
         // The node is always named, because another member may have to answer for it.
         Bind(session, command, "Nodes to check. Default: the node at --url.", static async (_, node, name, cancel) =>
         {
-            name ??= (await node.Json<ClusterResponse>(NodeClient.ClusterPath, cancel)).Self ?? "";
+            name ??= (await node.Json<ClusterResponse>(NodeClient.ClusterPath, cancel)).Self;
             return $"/admin/has-data?node={Uri.EscapeDataString(name)}";
         });
         return command;
@@ -117,7 +118,8 @@ internal static class WaitCommand
             var names = parse.GetValue(name) is { Length: > 0 } given ? string.Join(',', given) : null;
             var (code, message) = await Wait(
                 async () => await safety.Get(await pathOf(parse, node, names, cancel), cancel),
-                TimeSpan.FromSeconds(seconds), terminal.Error, cancel);
+                TimeSpan.FromSeconds(seconds),
+                new WaitProgress(terminal.Error, new MemberActivity(node, session.Access(parse)).Describe), cancel);
             if (session.WantsJson(parse)) terminal.Json(new { Verified = code == ExitCode.Success, Message = message });
             else (code == ExitCode.Success ? terminal.Text : terminal.Error).WriteLine(message);
             return code;
@@ -125,9 +127,9 @@ internal static class WaitCommand
     }
 
     private static async Task<(int Code, string Message)> Wait(
-        Func<Task<string?>> check, TimeSpan timeout, TextWriter progress, CancellationToken cancel)
+        Func<Task<string?>> check, TimeSpan timeout, WaitProgress progress, CancellationToken cancel)
     {
-        var (started, nextReport) = (Time.GetTimestamp(), ProgressInterval);
+        var started = Time.GetTimestamp();
         while (true)
         {
             // The only upgraded node may be restarting, so a cluster without one is worth another try as well.
@@ -142,14 +144,8 @@ internal static class WaitCommand
                 reasons = failure.Message;
             }
 
-            var elapsed = Time.GetElapsedTime(started);
-            if (elapsed >= timeout) return (code, reasons);
-            if (elapsed >= nextReport)
-            {
-                progress.WriteLine($"Waiting: {reasons.Split('\n')[0]}");
-                nextReport = elapsed + ProgressInterval;
-            }
-
+            if (Time.GetElapsedTime(started) >= timeout) return (code, reasons);
+            await progress.Report(reasons.Split('\n')[0], cancel);
             await Task.Delay(SafetyClient.PollInterval, Time, cancel);
         }
     }

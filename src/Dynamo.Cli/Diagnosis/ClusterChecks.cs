@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using Dynamo.Cli.Http;
+using Dynamo.Core;
 using Dynamo.Http;
 
 namespace Dynamo.Cli.Diagnosis;
@@ -24,27 +25,28 @@ internal static class ClusterChecks
         {
             using var client = new NodeClient(url, access, RequestTimeout);
             var health = await ClusterHealth.Read(client, access, cancel);
-            var (cluster, listing, reports) = (health.Cluster, health.Tables.Listing, health.Reports);
+            var (cluster, listing, reports) = (health.Cluster, health.Tables, health.Reports);
             var findings = new List<Finding>();
             if (config is not null) findings.AddRange(CheckConfiguration(config, cluster));
             var members = new MemberConnector(client, cluster.Self, cluster.Id, access);
             foreach (var row in health.Rows)
             {
                 if (row.Report is not { } report) continue;
-                findings.Add(CheckClock(row.Member.Name, report, row.AskedAt, row.ReceivedAt));
+                findings.Add(CheckClock(row.Member.Name, row.ClockSkew));
                 findings.AddRange(CheckProcess(row.Member.Name, report));
                 findings.AddRange(await RegionChecks.Run(members, row.Member, RequestTimeout, cancel));
             }
 
-            findings.AddRange(ClusterFindings.Of(health).Select(Finding.Of));
+            // An error fails the check, even if it is the consequence of a warning.
+            findings.AddRange(health.Diagnose().Findings
+                .Where(static f => f.FollowsFrom is null || f.Severity == HealthSeverity.Error).Select(Finding.Of));
             if (isProduction) findings.AddRange(ProductionChecks.OfNodes(cluster.Members, reports));
             findings.AddRange(TableChecks.Of(listing, cluster.Members.Count));
             findings.AddRange(EncryptionChecks.OfTables(listing, reports));
             if (isProduction) findings.AddRange(ProductionChecks.OfTables(listing));
             if (EncryptionChecks.OfCluster(reports) is { } encryption) findings.Add(encryption);
-            var version = reports.Max(static node => NodeVersions.Describe(node.Report)) ?? "an unknown version";
-            if (NodeVersions.Mixed(reports) is null)
-                findings.Add(Finding.Ok("versions", $"All nodes that responded run {version}."));
+            if (NodeNotes.CommonRelease(reports) is { } release)
+                findings.Add(Finding.Ok("versions", $"All nodes that responded run {release}."));
             return findings;
         }
         catch (CommandFailure failure)
@@ -67,23 +69,19 @@ internal static class ClusterChecks
     }
 
     // A certificate that needs action is among the cluster's findings.
-    private static IEnumerable<Finding> CheckProcess(string name, JsonObject report)
+    private static IEnumerable<Finding> CheckProcess(string name, NodeReport report)
     {
-        foreach (var valid in NodeChecks.Certificates(report, name).Where(static finding => !finding.NeedsAction))
-            yield return Finding.Of(valid);
-        if (report["max_open_files"]?.GetValue<long>() is { } files && MachineChecks.CheckOpenFiles(files, $" on {name}") is { Level: not "ok" } warning) yield return warning;
+        foreach (var certificate in NodeChecks.Certificates(name, report.Certificates, report.Clock ?? default))
+            if (!certificate.NeedsAction) yield return Finding.Of(certificate);
+        if (report.MaxOpenFiles is { } files && MachineChecks.CheckOpenFiles(files, $" on {name}") is { Level: not "ok" } warning) yield return warning;
     }
 
     // In last-write-wins buckets, clock skew can make an older write win.
-    private static Finding CheckClock(string name, JsonNode report, DateTime before, DateTime after)
-    {
-        if (!DateTime.TryParse(report["clock"]?.ToString(), System.Globalization.CultureInfo.InvariantCulture, System.Globalization.DateTimeStyles.AdjustToUniversal, out var clock))
-            return Finding.Warn("clock", $"{name} does not report its time.", "It may run an earlier version.");
-        var skew = clock < before ? before - clock : clock > after ? clock - after : TimeSpan.Zero;
-        return skew > MaxClockSkew
+    private static Finding CheckClock(string name, TimeSpan? difference) => difference is not { } skew
+        ? Finding.Warn("clock", $"{name} does not report its time.", "It may run an earlier version.")
+        : skew > MaxClockSkew
             ? Finding.Warn("clock", $"{name}'s clock differs from this machine's by {skew.TotalSeconds:0} s.", "Synchronize both with NTP.")
             : Finding.Ok("clock", $"{name}'s clock is within {Math.Ceiling(skew.TotalSeconds):0} s of this machine's.");
-    }
 }
 
 /// <summary>Detects whether a configured node is already running, using the unauthenticated readiness check.</summary>

@@ -1,94 +1,115 @@
 using System.Text.Json.Nodes;
 using Dynamo.Cli.Http;
 using Dynamo.Core;
+using Dynamo.Http;
+using Dynamo.Telemetry;
 
 namespace Dynamo.Cli.Diagnosis;
 
-/// <summary>The reports from which <c>dynamo status</c> and <c>dynamo doctor</c> judge a cluster.</summary>
+/// <summary>The reports that <c>dynamo status</c> and <c>dynamo doctor</c> read from a cluster.</summary>
 /// <param name="Cluster">The cluster as one node sees it.</param>
 /// <param name="Rows">The members and the joining nodes.</param>
-/// <param name="Problems">The result of the safety survey; null if no member can run it.</param>
-/// <param name="Tables">The tables.</param>
-/// <param name="TableOutage">The survey's <c>table_outage</c>, or null.</param>
+/// <param name="Survey">The result of the safety survey; null if no member can run it.</param>
+/// <param name="Tables">The tables, or the reason why they cannot be read.</param>
+/// <param name="TablesDocument">The <c>/admin/tables</c> response, or null.</param>
 internal sealed record ClusterHealth(
-    ClusterResponse Cluster, IReadOnlyList<MemberReport> Rows, IReadOnlyList<SafetyFinding>? Problems,
-    TableNotes Tables, JsonNode? TableOutage)
+    ClusterResponse Cluster, IReadOnlyList<MemberReport> Rows, SurveyStatus? Survey, TableListing Tables,
+    JsonNode? TablesDocument)
 {
-    // An unresponsive node must not hold up the others.
-    private static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(5);
-
-    /// <inheritdoc cref="SafetyClient.Caution"/>
-    public string? Caution { get; private init; }
-
-    public IReadOnlyList<(string Name, JsonNode? Report)> Reports =>
-        [.. Rows.Select(static row => (row.Member.Name, (JsonNode?)row.Report))];
-
-    public bool IsRingChanging => Problems?.Any(static problem => problem.Is(SafetyProblemKind.RingChanging)) == true;
+    public IReadOnlyList<NodeReport> Reports => [.. Rows.Select(static row => row.Report).OfType<NodeReport>()];
 
     /// <exception cref="CommandFailure">The node does not respond, or rejects the request.</exception>
     public static async Task<ClusterHealth> Read(NodeClient node, NodeAccess? access, CancellationToken cancel)
     {
-        var cluster = await node.Json<ClusterResponse>(NodeClient.ClusterPath, cancel);
-        var pendingTables = TableNotes.Read(node, cancel);
-        var safety = new SafetyClient(node, access);
-        IReadOnlyList<SafetyFinding>? problems;
+        // This fails early if the node is down. The membership may change during the survey, so it is read again.
+        await node.Json(NodeClient.ClusterPath, cancel);
+        var pendingTables = node.ReadTables(cancel);
+        SurveyStatus? survey;
         try
         {
-            problems = await safety.Problems(cancel);
+            survey = await new SafetyClient(node, access).SettledSurvey(cancel);
         }
         catch (CommandFailure failure)
         {
-            problems = [SafetyClient.Unverified(failure)];
+            survey = SurveyStatus.Failed(failure.Message);
         }
 
-        var joining =
-            from row in cluster.Membership?.Nodes ?? []
-            where row.IsJoining && cluster.Members.All(member => member.Name != row.Name)
-            select new MemberResponse(row.Name, row.WeightNext, row.Zone, 0, row.Reachable, row.Url, row.RoundTripMs);
-        var members = new MemberConnector(node, cluster.Self, cluster.Id, access);
-        var rows = await Task.WhenAll(cluster.Members.Concat(joining).Select(member => Query(member, members, cancel)));
+        var cluster = await node.Json<ClusterResponse>(NodeClient.ClusterPath, cancel);
+        var rows = await MemberReport.ReadAll(node, access, cluster, cancel);
 
         // The survey waits for a cluster that is starting, so the catalog may have become available meanwhile.
         var tables = await pendingTables;
-        if (tables.Error is not null && problems?.Any(static problem => problem.EndangersKeys) == false)
-            tables = await TableNotes.Read(node, cancel);
-        var isSurveyed = problems?.Any(static problem => problem.Is(SafetyProblemKind.Unverified)) == false;
-        return new(cluster, rows, problems, tables.During(safety.TableOutage, isSurveyed), safety.TableOutage)
-        {
-            Caution = safety.Caution,
-        };
+        if (tables.Listing.Error is not null && survey?.Problems.Any(static problem => problem.EndangersKeys) == false)
+            tables = await node.ReadTables(cancel);
+        return new(cluster, rows, survey, tables.Listing, tables.Document);
     }
 
-    private static async Task<MemberReport> Query(
-        MemberResponse member, MemberConnector members, CancellationToken cancel)
+    public ClusterDiagnosis Diagnose()
     {
-        if (member.Url.Length == 0) return new MemberReport(member, null, null);
-        try
-        {
-            using var client = (await members.Connect(member.Name, member.Url, NodeTimeout, cancel)).Client;
-            var askedAt = Time.GetUtcNow().UtcDateTime;
-            return await client.Json("/admin/node", cancel) is JsonObject report
-                ? new MemberReport(member, report, null)
-                {
-                    AskedAt = askedAt,
-                    ReceivedAt = Time.GetUtcNow().UtcDateTime,
-                }
-                : new MemberReport(member, null, "Its status is not a JSON object.");
-        }
-        catch (CommandFailure failure)
-        {
-            return new MemberReport(member, null, failure.Message);
-        }
+        var findings = TableHealth.Of(Tables);
+        const string remedy = "Use another node, or join this one again.";
+        if (Cluster.Membership?.Absence is { } absence && Rows.All(row => row.Member.Name != Cluster.Self))
+            findings = findings.Prepend(new(HealthSeverity.Error, "not_serving", Cluster.Self, absence, remedy));
+        return ClusterDiagnosis.Of(new ClusterStatus([.. Rows.Select(StatusOf)], Survey, findings));
+    }
+
+    private MemberHealth StatusOf(MemberReport row)
+    {
+        var (member, report, _, error) = row;
+        var step = Cluster.Membership?.Nodes.FirstOrDefault(node => node.Name == member.Name);
+        var isChanging = step is { Weight: 0 } or { WeightNext: 0 };
+        return new(member.Name, member.Reachable, isChanging, report, error) { IsMissing = step?.IsMissing == true };
     }
 }
 
 /// <summary>A member and its own status.</summary>
 /// <param name="Member">The member, as the queried node sees it.</param>
-/// <param name="Report">The member's <c>/admin/node</c> response; null if it did not respond.</param>
-/// <param name="Error">The error of that request; null if it succeeded or the member has no address.</param>
-internal sealed record MemberReport(MemberResponse Member, JsonObject? Report, string? Error)
+/// <param name="Report">The member's status; null if it did not respond.</param>
+/// <param name="Document">The <c>/admin/node</c> response that contained the status.</param>
+/// <param name="Error">The error of that request, or null.</param>
+internal sealed record MemberReport(MemberResponse Member, NodeReport? Report, JsonNode? Document, string? Error)
 {
-    public DateTime AskedAt { get; init; }
+    // An unresponsive node must not hold up the others.
+    private static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(5);
 
-    public DateTime ReceivedAt { get; init; }
+    /// <summary>The least difference between the member's clock and this machine's; null if it is unknown.</summary>
+    public TimeSpan? ClockSkew { get; private init; }
+
+    /// <summary>Queries the members, and the nodes that are joining or leaving.</summary>
+    public static Task<MemberReport[]> ReadAll(
+        NodeClient node, NodeAccess? access, ClusterResponse cluster, CancellationToken cancel)
+    {
+        var joining =
+            from row in cluster.Membership?.Nodes ?? []
+            where row.IsJoining && cluster.Members.All(member => member.Name != row.Name)
+            select new MemberResponse(row.Name, row.WeightNext, row.Zone, 0, row.Reachable, row.Url, row.RoundTripMs);
+        var members = new MemberConnector(node, cluster.Self, cluster.Id, access);
+        return Task.WhenAll(cluster.Members.Concat(joining).Select(member => Read(member, members, cancel)));
+    }
+
+    private static async Task<MemberReport> Read(MemberResponse member, MemberConnector via, CancellationToken cancel)
+    {
+        const string path = "/admin/node";
+        try
+        {
+            using var client = (await via.Connect(member.Name, member.Url, NodeTimeout, cancel)).Client;
+            var askedAt = StatusJson.InstantOf(Time.GetUtcNow());
+            var document = await client.Json(path, cancel);
+            var receivedAt = StatusJson.InstantOf(Time.GetUtcNow());
+            var report = client.Deserialize<NodeReport>(document, path);
+
+            // Three releases are numbered 0.1.0 and report no level. Only the one at level 5 has the field clock_doubt.
+            if (report is { Version: "0.1.0", ProtocolLevel: null } && document.AsObject().ContainsKey("clock_doubt"))
+                report = report with { ProtocolLevel = 5 };
+            return new(member, report with { Name = member.Name }, document, null)
+            {
+                ClockSkew = report.Clock < askedAt ? askedAt - report.Clock
+                    : report.Clock <= receivedAt ? TimeSpan.Zero : report.Clock - receivedAt,
+            };
+        }
+        catch (CommandFailure failure)
+        {
+            return new(member, null, null, failure.Message);
+        }
+    }
 }

@@ -1,4 +1,6 @@
 using System.Text.Json.Nodes;
+using Dynamo.Core;
+using Dynamo.Telemetry;
 
 namespace Dynamo.Cli.Diagnosis;
 
@@ -33,11 +35,9 @@ internal static class EncryptionChecks
     }
 
     /// <summary>Lists the nodes by key id, and warns if only some are encrypted. Returns null if none is.</summary>
-    /// <param name="reports">Each node's <c>/admin/node</c> response, or null if it did not respond.</param>
-    public static Finding? OfCluster(IEnumerable<(string Name, JsonNode? Report)> reports)
+    public static Finding? OfCluster(IEnumerable<NodeReport> reports)
     {
-        var groups = reports.Where(static node => node.Report is JsonObject)
-            .GroupBy(static node => KeyIdOf(node.Report!), static node => node.Name).ToList();
+        var groups = reports.GroupBy(static node => node.Storage?.EncryptionKeyId, static node => node.Name).ToList();
         if (groups.TrueForAll(static group => group.Key is null)) return null;
         var message = string.Join(' ', groups.Select(static group =>
             (group.Key is null ? "Not encrypted" : $"Encrypted with key {group.Key}")
@@ -48,14 +48,10 @@ internal static class EncryptionChecks
     }
 
     /// <summary>Warns of tables that report KMS encryption while a node stores its data in plaintext.</summary>
-    /// <param name="listing">The <c>/admin/tables</c> response.</param>
-    /// <param name="reports">Each node's <c>/admin/node</c> response, or null if it did not respond.</param>
-    public static IEnumerable<Finding> OfTables(JsonNode? listing, IEnumerable<(string Name, JsonNode? Report)> reports)
+    public static IEnumerable<Finding> OfTables(TableListing listing, IEnumerable<NodeReport> reports)
     {
-        var tables = TableNotes.Each(listing?["tables"]).Where(static table => table["kms_key"] is not null)
-            .Select(static table => $"{table["name"]}").ToList();
-        var plaintext = reports.Where(static node => node.Report is JsonObject report && KeyIdOf(report) is null)
-            .Select(static node => node.Name).ToList();
+        var tables = listing.Tables.Where(static table => table.KmsKey is not null).Select(static t => t.Name).ToList();
+        var plaintext = reports.Where(node => node.Storage?.EncryptionKeyId is null).Select(node => node.Name).ToList();
         if (tables.Count == 0 || plaintext.Count == 0) yield break;
         yield return Finding.Warn(
             Subject,
@@ -63,7 +59,4 @@ internal static class EncryptionChecks
                 + $"{string.Join(", ", plaintext)}.",
             "SSESpecification has no effect. Turn on encryption at rest (docs/operations/encryption.md).");
     }
-
-    private static string? KeyIdOf(JsonNode report) =>
-        (report["storage"] as JsonObject)?["encryption_key_id"]?.ToString();
 }

@@ -46,7 +46,9 @@ internal static class MachineChecks
             .Select(static warning => Finding.Warn("access keys", $"{warning}", "")));
         findings.AddRange((config["token_file_warnings"] as JsonArray ?? [])
             .Select(static warning => Finding.Warn("token file", $"{warning}", "")));
-        findings.AddRange(NodeChecks.Certificates(config).Select(Finding.Of));
+        var certificates = StatusJson.Read<IReadOnlyList<CertificateReport>>(config["certificates"] ?? new JsonArray());
+        findings.AddRange(NodeChecks.Certificates("", certificates, StatusJson.InstantOf(Time.GetUtcNow()))
+            .Select(Finding.Of));
         if (!config["has_key"]!.GetValue<bool>())
             findings.Add(Finding.Warn("cluster key", "No key is set, so anyone who knows the cluster's configuration can forge contexts.", "Set dynamo.cluster.key to the same value on all nodes."));
         var others = await Task.WhenAll(config["others"]!.AsArray().Select(other => CheckMember(other!["name"]!.ToString(), other["address"]!.ToString(), cancel)));

@@ -1,6 +1,7 @@
-using System.Text.Json.Nodes;
 using Dynamo.Cli.Http;
 using Dynamo.Core;
+using Dynamo.Http;
+using Dynamo.Telemetry;
 
 namespace Dynamo.Cli.Diagnosis;
 
@@ -9,9 +10,8 @@ internal static class ProductionChecks
 {
     private const int Replicas = 3, PartitionsPerNode = 10, MaxNames = 10;
 
-    /// <summary>Checks the members, given the <c>/admin/node</c> response of each that has responded.</summary>
-    public static IEnumerable<Finding> OfNodes(
-        IReadOnlyList<MemberResponse> members, IReadOnlyList<(string Name, JsonNode? Report)> reports)
+    /// <summary>Checks the members, given the report of each that has responded.</summary>
+    public static IEnumerable<Finding> OfNodes(IReadOnlyList<MemberResponse> members, IEnumerable<NodeReport> reports)
     {
         var zones = members.Select(static member => member.Zone).Where(static zone => zone != "").Distinct().Count();
         var partitions = members.Sum(static member => member.Share);
@@ -26,39 +26,32 @@ internal static class ProductionChecks
             partitions >= PartitionsPerNode * members.Count, "partitions", $"The ring has {partitions}.",
             "With fewer than ten per node, data is spread unevenly. Copy it to a cluster that has more.");
 
-        var engines = reports.ToDictionary(static node => node.Name, static node => node.Report?["storage"]?["engine"]);
+        var durable = reports.Where(static node => node.Storage?.Engine is not (null or "memory"));
         yield return NoneLacks(
             "storage", "a durable engine", "node",
-            members.Select(static member => member.Name)
-                .Where(name => $"{engines.GetValueOrDefault(name)}" is "" or "memory"),
+            members.Select(static member => member.Name).Except(durable.Select(static node => node.Name!)),
             "Start the node with a dynamo.storage.engine other than memory.");
     }
 
-    /// <summary>Checks a response of <c>/admin/tables</c>.</summary>
-    public static IEnumerable<Finding> OfTables(JsonNode? listing)
+    public static IEnumerable<Finding> OfTables(TableListing listing)
     {
-        var tables = TableNotes.Each(listing?["tables"]).ToList();
-        if (tables.Count == 0) yield break;
+        if (listing.Tables.IsEmpty) yield break;
         yield return NoneLacks(
-            "recovery", "point-in-time recovery", "table", Without("point_in_time_recovery"),
+            "recovery", "point-in-time recovery", "table", Without(static table => table.HasRecovery),
             "Enable it with 'aws dynamodb update-continuous-backups'.");
         yield return NoneLacks(
-            "deletion", "deletion protection", "table", Without("deletion_protection"),
+            "deletion", "deletion protection", "table", Without(static table => table.IsDeletionProtected),
             "Enable it with 'aws dynamodb update-table --deletion-protection-enabled'.");
 
-        var offsite = listing!["offsite"];
-        var unprotected = offsite?["restore_point"] is null
-            ? tables.Select(static table => $"{table["name"]}")
-            : (offsite["unprotected"] as JsonArray ?? []).Select(static name => $"{name}");
-
         // A problem is among the cluster's findings already.
-        if (offsite?["problem"] is null)
+        if (listing.Offsite?.Problem is null)
             yield return NoneLacks(
-                "backups", "an off-site backup", "table", unprotected,
+                "backups", "an off-site backup", "table",
+                listing.Offsite?.RestorePoint is null ? Without(static _ => false) : listing.Offsite.Unprotected,
                 "Set dynamo.offsite.location, and run 'dynamo offsite start' and 'dynamo offsite wait'.");
 
-        IEnumerable<string> Without(string feature) =>
-            tables.Where(table => (bool?)table[feature] != true).Select(static table => $"{table["name"]}");
+        IEnumerable<string> Without(Func<TableSummary, bool> hasFeature) =>
+            listing.Tables.Where(table => !hasFeature(table)).Select(static table => table.Name);
     }
 
     private static Finding Check(bool holds, string subject, string message, string advice) =>

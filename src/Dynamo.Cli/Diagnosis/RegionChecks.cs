@@ -1,5 +1,6 @@
 using Dynamo.Cli.Http;
 using Dynamo.Core;
+using Dynamo.Http;
 
 namespace Dynamo.Cli.Diagnosis;
 

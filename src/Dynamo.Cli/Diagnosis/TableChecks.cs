@@ -1,5 +1,5 @@
-using System.Text.Json.Nodes;
 using Dynamo.Core;
+using Dynamo.Telemetry;
 
 namespace Dynamo.Cli.Diagnosis;
 
@@ -8,27 +8,25 @@ internal static class TableChecks
 {
     private const int PartitionedFromNodes = 10;
 
-    /// <summary>Returns the findings in a response of <c>/admin/tables</c>.</summary>
-    public static IEnumerable<Finding> Of(JsonNode? listing, int nodes)
+    public static IEnumerable<Finding> Of(TableListing listing, int nodes)
     {
-        var tables = TableNotes.Each(listing?["tables"]).ToList();
-        if (tables.Count > 0 && nodes >= GroupOwners.CatalogVoters
-            && listing!["catalog_owners"] is JsonArray { Count: < GroupOwners.CatalogVoters } owners)
+        if (nodes >= GroupOwners.CatalogVoters
+            && listing is { Tables.IsEmpty: false, CatalogOwners: { Count: < GroupOwners.CatalogVoters } owners })
             yield return Finding.Warn(
                 "table catalog",
                 $"All tables stop if two of {string.Join(", ", owners)} fail. The catalog cannot have five replicas, "
                     + "because one zone would then hold a majority of them.",
                 "Add a node to one of the smaller zones.");
 
-        foreach (var table in tables)
-            foreach (var index in TableNotes.Each(table["indexes"]))
+        foreach (var table in listing.Tables)
+            foreach (var index in table.Indexes)
                 if (OfIndex(table, index, nodes) is { } finding) yield return finding;
     }
 
-    private static Finding? OfIndex(JsonNode table, JsonNode index, int nodes)
+    private static Finding? OfIndex(TableSummary table, IndexSummary index, int nodes)
     {
-        var name = $"the index {index["name"]} of {table["name"]}";
-        return ((string?)index["kind"], (double?)index["hot_key_share"]) switch
+        var name = $"the index {index.Name} of {table.Name}";
+        return (index.Kind, index.HotKeyShare) switch
         {
             ("colocated", null) when nodes >= PartitionedFromNodes =>
                 Finding.Warn("index", $"Every query of {name} goes to all {nodes} nodes.", Convert("partitioned")),
@@ -38,7 +36,7 @@ internal static class TableChecks
             _ => null,
         };
 
-        string Convert(string kind) => $"Convert it with 'aws dynamodb tag-resource --resource-arn {table["arn"]} "
-            + $"--tags Key=dynamo:index:{index["name"]},Value={kind}'.";
+        string Convert(string kind) => $"Convert it with 'aws dynamodb tag-resource --resource-arn {table.Arn} "
+            + $"--tags Key=dynamo:index:{index.Name},Value={kind}'.";
     }
 }

@@ -1,115 +1,78 @@
-using System.Text.Json.Nodes;
 using Dynamo.Cli.Copy;
-using Dynamo.Cli.Http;
 using Dynamo.Core;
-using Dynamo.Http;
+using Dynamo.Telemetry;
 
 namespace Dynamo.Cli.Diagnosis;
 
 /// <summary>The DynamoDB tables in <c>dynamo status</c>.</summary>
-/// <param name="Tables">The tables of <c>/admin/tables</c>; null if the node cannot list them.</param>
-/// <param name="Error">The reason why the catalog cannot be read, or null.</param>
-internal sealed record TableNotes(JsonArray? Tables, string? Error)
+internal static class TableNotes
 {
     private const int MaxShown = 20;
 
-    /// <summary>The deleted tables that still have history or backups; null if the node does not list them.</summary>
-    public JsonArray? DeletedTables { get; init; }
-
-    /// <summary>The background tasks; null if the node does not list them.</summary>
-    public JsonArray? Tasks { get; init; }
-
-    /// <summary>The backups in which a restore has found damage; null if the node does not list them.</summary>
-    public JsonArray? DamagedBackups { get; init; }
-
-    /// <summary>The status of off-site backups; null if they are not configured.</summary>
-    public JsonNode? Offsite { get; init; }
-
-    /// <summary>The whole response; null if there is none.</summary>
-    public JsonObject? Listing { get; init; }
-
-    /// <summary>Returns the objects of an array that older nodes omit.</summary>
-    public static IEnumerable<JsonObject> Each(JsonNode? array) => HealthJson.Each(array);
-
-    /// <summary>Requests the tables. A node before version 0.5.0 has none, and no endpoint for them.</summary>
-    public static async Task<TableNotes> Read(NodeClient node, CancellationToken cancel)
-    {
-        try
-        {
-            var listing = await node.JsonIfFound(HttpMethod.Get, "/admin/tables", cancel);
-            return new(listing?["tables"] as JsonArray, null)
-            {
-                Listing = listing as JsonObject,
-                DeletedTables = listing?["deleted_tables"] as JsonArray,
-                Tasks = listing?["tasks"] as JsonArray,
-                Offsite = listing?["offsite"],
-                DamagedBackups = listing?["damaged_backups"] as JsonArray,
-            };
-        }
-        catch (CommandFailure failure)
-        {
-            return new(null, failure.Message);
-        }
-    }
-
-    /// <summary>Returns the notes with each table's part in the safety survey's outage, which may be null.</summary>
-    public TableNotes During(JsonNode? outage, bool isSurveyed)
-    {
-        var tables = Tables?.DeepClone().AsArray();
-
-        // A node that does not report streams does not report outages either.
-        foreach (var table in Each(tables).Where(table => isSurveyed && table["stream"] is not null))
-        {
-            table["unavailable_share"] = (double?)outage?["unavailable_share"] ?? 0;
-            table["stream_delayed"] = outage is not null && (bool)table["stream"]!;
-        }
-
-        return this with { Tables = tables };
-    }
-
     /// <summary>Returns the lines to print, which are none for a cluster without tables.</summary>
-    public IEnumerable<string> Lines()
-    {
-        var tables = Each(Tables).OrderByDescending(static table => (bool?)table["stream_delayed"]);
-        foreach (var line in Section("DynamoDB tables", [.. tables.Select(Line)])
-            .Concat(Section("Deleted tables", [.. Each(DeletedTables).Select(Line)]))
-            .Concat(Section("Replicas in other regions", [.. ReplicaNotes.Lines(Tables)]))
-            .Concat(Section("Background tasks", [.. Each(Tasks).Select(TaskNotes.Line)])))
-            yield return line;
-        foreach (var line in Offsite?["lines"] as JsonArray ?? []) yield return TerminalText.Escape($"{line}");
-    }
+    public static IEnumerable<string> Of(TableListing listing, TableOutage? outage) =>
+    [
+        .. Section("DynamoDB tables", listing.Tables.OrderByDescending(table => outage is not null && table.HasStream)
+            .Select(table => Line(table.Name, Describe(table, outage)))),
+        .. Section("Deleted tables", listing.DeletedTables
+            .Select(static table => Line(table.Name, Sizes(table.HistoryBytes, table.BackupBytes)))),
+        .. Section("Replicas in other regions", listing.Tables.SelectMany(Replicas)),
+        .. Section("Background tasks", listing.Tasks.Select(static t => Line($"{t.Kind} of {t.Table}", Describe(t)))),
+        .. (listing.Offsite?.Lines ?? []).Select(static line => TerminalText.Escape(line)),
+    ];
 
-    private static IEnumerable<string> Section(string title, List<string> lines)
+    private static IEnumerable<string> Section(string title, IEnumerable<string> lines)
     {
-        if (lines.Count == 0) yield break;
-        yield return $"{title}: {lines.Count}";
+        var count = lines.Count();
+        if (count > 0) yield return $"{title}: {count}";
         foreach (var line in lines.Take(MaxShown)) yield return $"  {line}";
-        if (lines.Count > MaxShown) yield return $"  and {lines.Count - MaxShown} more; --json lists all of them";
+        if (count > MaxShown) yield return $"  and {count - MaxShown} more; --json lists all of them";
     }
 
-    private static string Line(JsonNode table) => $"{table["name"]}: {string.Join(", ", Describe(table))}";
+    private static string Line(string name, IEnumerable<string> facts) => $"{name}: {string.Join(", ", facts)}";
 
-    private static IEnumerable<string> Describe(JsonNode table)
+    private static IEnumerable<string> Describe(TableSummary table, TableOutage? outage)
     {
-        if (table["status"] is { } status) yield return $"{status}".ToLowerInvariant();
-        if ((double?)table["unavailable_share"] is > 0 and var share)
-            yield return $"{Math.Max(0.1, 100 * share):0.#}% unavailable";
-        if ((bool?)table["stream_delayed"] == true) yield return "stream delayed";
+        yield return table.Status.ToLowerInvariant();
+        if (outage is not null) yield return $"{Impact.Percent(outage.UnavailableShare)} unavailable";
+        if (outage is not null && table.HasStream) yield return "stream delayed";
 
         // The first sweep usually finds a new table still empty, so zero does not mean that it is.
-        if ((long?)table["items"] is { } items)
+        if (table.Items is { } items)
             yield return items == 0 ? "no items counted yet" : CopyReport.Count(items, "item");
-        if ((long?)table["bytes"] is > 0 and var bytes) yield return CopyReport.Count(bytes, "byte");
-        if ((long?)table["history_bytes"] is > 0 and var history)
-            yield return $"{CopyReport.Count(history, "byte")} of history";
-        if ((long?)table["backup_bytes"] is > 0 and var backups)
-            yield return $"{CopyReport.Count(backups, "byte")} of backups";
-        foreach (var index in Each(table["indexes"]))
+        if (table.Bytes is > 0 and var bytes) yield return CopyReport.Count(bytes, "byte");
+        foreach (var size in Sizes(table.HistoryBytes ?? 0, table.BackupBytes ?? 0)) yield return size;
+        foreach (var index in table.Indexes)
         {
-            var kind = (string?)index["kind"] is { } name and not "colocated" ? $"{name} " : "";
-            yield return $"{kind}index {index["name"]}{((bool?)index["backfilling"] == true ? " (backfilling)" : "")}";
+            var kind = index.Kind is null or "colocated" ? "" : $"{index.Kind} ";
+            yield return $"{kind}index {index.Name}{(index.IsBackfilling ? " (backfilling)" : "")}";
         }
 
-        if (table["ttl_attribute"] is not null) yield return "TTL enabled";
+        if (table.TtlAttribute is not null) yield return "TTL enabled";
+    }
+
+    private static IEnumerable<string> Sizes(long history, long backups)
+    {
+        if (history > 0) yield return $"{CopyReport.Count(history, "byte")} of history";
+        if (backups > 0) yield return $"{CopyReport.Count(backups, "byte")} of backups";
+    }
+
+    private static IEnumerable<string> Replicas(TableSummary table) =>
+        from peer in table.Replication?.Peers ?? []
+        let copied = peer.CopyProgress is { } share ? $", {Math.Floor(100 * share)}% copied" : ""
+        select $"{table.Name} in {peer.Region}: {peer.Status.ToLowerInvariant()}{copied}, "
+            + $"outbound lag {Seconds(peer.LagSeconds)}, inbound lag {Seconds(peer.InboundLagSeconds)}";
+
+    private static string Seconds(double? lag) => lag is null ? "unknown" : $"{lag:0.0} s";
+
+    private static IEnumerable<string> Describe(TaskSummary task)
+    {
+        if (task.Progress is { } progress) yield return $"{Math.Floor(100 * progress)}% done";
+        yield return CopyReport.Count(task.Items, "item");
+        if (task.ItemsPerSecond is { } rate) yield return $"{rate:N0} items/s";
+        if (task.EstimatedEnd is { } end) yield return $"ends at about {end.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC";
+
+        // An error can quote an item's key.
+        if (task.LastError is { } error) yield return $"last error: {TerminalText.Escape(error)}";
     }
 }

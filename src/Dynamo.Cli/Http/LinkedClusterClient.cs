@@ -5,35 +5,6 @@ using Dynamo.Http;
 
 namespace Dynamo.Cli.Http;
 
-/// <summary><c>/admin/link</c>: a cluster and its replication link, as one node sees them.</summary>
-/// <param name="Self">The responding node.</param>
-/// <param name="Name">The cluster's name.</param>
-/// <param name="Id">The cluster's id.</param>
-/// <param name="Partitions">The number of partitions.</param>
-/// <param name="Addresses">The nodes' node-to-node addresses.</param>
-/// <param name="Urls">The nodes' HTTP addresses.</param>
-/// <param name="Buckets">The bucket type and bucket properties that must match in both clusters.</param>
-/// <param name="Link">The link; null if there is none.</param>
-internal sealed record LinkStatusResponse(
-    string Self, string Name, string Id, int Partitions, IReadOnlyList<string> Addresses, IReadOnlyList<string> Urls,
-    IReadOnlyDictionary<string, string> Buckets, LinkDocument? Link);
-
-/// <summary>A link as one node sees it, with the replication lag of that node's partitions.</summary>
-internal sealed record LinkDocument(
-    string Name, string Cluster, string Address, bool Paused, string? Problem, double BehindSeconds, long BehindKeys, int PartitionsToCompare)
-{
-    /// <summary>The nodes that the remote cluster reports as unreachable.</summary>
-    public IReadOnlyList<string> RemoteUnreachable { get; init; } = [];
-}
-
-/// <summary><c>/admin/link/barrier</c>: the status of a node's replication barrier.</summary>
-internal sealed record BarrierDocument(string State, string? Problem, long Hints, int PartitionsToCompare, long BehindKeys)
-{
-    public bool IsComplete => State == "complete";
-
-    public bool IsStarted => IsComplete || State == "running";
-}
-
 /// <summary>A node's barrier status, or null and the reason why the node did not return one.</summary>
 internal sealed record NodeBarrier(string Name, BarrierDocument? Barrier, string? Error = null);
 

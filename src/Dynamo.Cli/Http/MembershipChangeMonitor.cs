@@ -1,4 +1,7 @@
 using Dynamo.Cli.Commands;
+using Dynamo.Cli.Diagnosis;
+using Dynamo.Core;
+using Dynamo.Http;
 
 namespace Dynamo.Cli.Http;
 
@@ -14,7 +17,7 @@ internal sealed record NodeChangeProgress(string Name, string Step, int? Transfe
     {
         "silent" when Error is not null => $"{Name}: {Error}",
         "silent" => $"{Name}: unresponsive; waiting for it",
-        "missing" => $"{Name}: was never started; waiting for it",
+        "missing" => $"{Name}: was never started; waiting for it. {MemberHealth.MissingRemedy(Name)}",
         "settled" when TransfersLeft > 0 => $"{Name}: settled, {TransfersLeft} comparisons left before it drops its former partitions",
         _ => TransfersLeft > 0 ? $"{Name}: {Step}, {TransfersLeft} transfers left" : $"{Name}: {Step}",
     };
@@ -34,65 +37,53 @@ internal sealed class MembershipChangeMonitor(NodeClient committer, NodeAccess? 
     // An unresponsive node must not hold up the other results.
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Waits until the committing node and every other responsive node have settled.</summary>
-    /// <param name="onProgress">Called after each poll with all nodes, ordered by name.</param>
-    /// <param name="cancel">Stops waiting; the change continues.</param>
-    public async Task Run(Action<IReadOnlyList<NodeChangeProgress>> onProgress, CancellationToken cancel)
+    /// <summary>Waits until the ring and the consensus groups have settled, and returns what prevents that.</summary>
+    /// <remarks>It prints a line whenever a node reaches a new step, and the remaining work in between.</remarks>
+    public async Task<IReadOnlyList<SafetyProblem>> Run(TextWriter output, CancellationToken cancel)
     {
+        var progress = new WaitProgress(output, new MemberActivity(committer, access).Describe);
+        Dictionary<string, string> steps = [];
         for (var polls = 0; ; polls++)
         {
-            var cluster = await QueryCommitter<ClusterMembershipResponse>(cancel);
+            var cluster = await QueryCommitter(cancel);
             var membership = ClusterStatusCommand.Membership(cluster);
             var statuses = await QueryAll(cluster, membership, cancel);
-            onProgress(statuses);
-            if (membership.Next is null && statuses.All(static status => status.Step != "leaving" && (status.IsSettled || status.Step == "silent"))
-                && membership.Nodes.All(static row => row.Step != "leaving")) return;
+            foreach (var status in statuses.Where(status => steps.GetValueOrDefault(status.Name) != status.Step))
+            {
+                steps[status.Name] = status.Step;
+                output.WriteLine(status);
+            }
+
+            if (membership.Next is null && membership.Nodes.All(static row => row.Step != "leaving")
+                && statuses.All(static node => node.Step != "leaving" && (node.IsSettled || node.Step == "silent")))
+                break;
+            var left = statuses.Sum(static status => status.TransfersLeft ?? 0);
+            await progress.Report($"The ring is changing, with {left} transfers of ordinary buckets left.", cancel);
             await Task.Delay(polls < QuickPolls ? PollInterval : LongPollInterval, Time, cancel);
         }
-    }
 
-    /// <summary>Waits until the consensus groups have followed the ring, and returns what prevents that.</summary>
-    public async Task<IReadOnlyList<SafetyFinding>> AwaitGroups(Action<string> onWaiting, CancellationToken cancel)
-    {
-        // A committing node that has left the cluster can no longer survey it.
-        var cluster = await QueryCommitter<ClusterResponse>(cancel);
-        if (cluster.Members.Any(member => member.Name == cluster.Self))
-            return await new SafetyClient(committer, access).AwaitGroups(static _ => true, onWaiting, cancel);
-
-        var members = new MemberConnector(committer, cluster.Self, cluster.Id, access);
-        foreach (var member in cluster.Members)
-        {
-            try
-            {
-                using var client = (await members.Connect(member.Name, member.Url, null, cancel)).Client;
-                return await new SafetyClient(client, access).AwaitGroups(static _ => true, onWaiting, cancel);
-            }
-            catch (CommandFailure failure) when (failure.ExitCode == ExitCode.Unreachable)
-            {
-                // Any other member can run the survey.
-            }
-        }
-
-        // A node departs only after every group has moved away from it.
-        return [];
+        output.WriteLine("Settled: every node uses the new ring.");
+        var settled = await QueryCommitter(cancel);
+        var hasLeft = settled.Members.All(member => member.Name != settled.Self);
+        return await new SafetyClient(committer, access, hasLeft).AwaitGroups(static _ => true, progress, cancel);
     }
 
     /// <summary>Queries each node's progress, and returns the results in the order of the membership.</summary>
-    public Task<NodeChangeProgress[]> QueryAll(ClusterMembershipResponse cluster, MembershipDocument membership, CancellationToken cancel) =>
+    public Task<NodeChangeProgress[]> QueryAll(ClusterResponse cluster, MembershipDocument membership, CancellationToken cancel) =>
         Task.WhenAll(membership.Nodes.Select(row => row.Name == cluster.Self
             ? Task.FromResult(ProgressOf(row.Name, membership))
             : row.Step == "gone" ? Task.FromResult(new NodeChangeProgress(row.Name, "gone", 0, true))
             : Query(new MemberConnector(committer, cluster.Self, cluster.Id, access), row, cancel)));
 
     // A node that is busy with the change may shed this request.
-    private async Task<T> QueryCommitter<T>(CancellationToken cancel)
+    private async Task<ClusterResponse> QueryCommitter(CancellationToken cancel)
     {
         var started = Time.GetTimestamp();
         while (true)
         {
             try
             {
-                return await committer.Json<T>(ClusterCommand.Path, cancel);
+                return await committer.Json<ClusterResponse>(ClusterCommand.Path, cancel);
             }
             catch (CommandFailure failure) when (failure.ExitCode == ExitCode.Unavailable
                 && Time.GetElapsedTime(started) < GroupWait.SurveyTimeout)
@@ -112,7 +103,7 @@ internal sealed class MembershipChangeMonitor(NodeClient committer, NodeAccess? 
                 return row.Step == "leaving" ? new NodeChangeProgress(row.Name, row.Step, null, false) : Unresponsive(row.Name);
             var (node, document) = await members.Connect(row.Name, row.Url, RequestTimeout, cancel);
             using var client = node;
-            var response = node.Deserialize<ClusterMembershipResponse>(document, ClusterCommand.Path);
+            var response = node.Deserialize<ClusterResponse>(document, ClusterCommand.Path);
             return response.Membership is { } membership ? ProgressOf(row.Name, membership) : Unresponsive(row.Name);
         }
         catch (CommandFailure failure)

@@ -5,6 +5,7 @@ using System.Security.Authentication;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.Json.Serialization.Metadata;
 using Dynamo.Http;
 using Dynamo.Platform;
 
@@ -14,10 +15,8 @@ namespace Dynamo.Cli.Http;
 /// <remarks>An error response is thrown as a <see cref="CommandFailure"/> with the node's own message.</remarks>
 internal sealed class NodeClient : IDisposable
 {
-    private static readonly JsonSerializerOptions JsonStyle = new()
-    {
-        PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
-    };
+    private static readonly JsonSerializerOptions JsonStyle =
+        new(StatusJson.Options) { TypeInfoResolver = new DefaultJsonTypeInfoResolver() };
 
     /// <summary>The endpoint that returns a node's name, cluster id and membership.</summary>
     public const string ClusterPath = "/admin/cluster";

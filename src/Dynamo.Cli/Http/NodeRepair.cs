@@ -1,4 +1,5 @@
 using Dynamo.Core;
+using Dynamo.Http;
 
 namespace Dynamo.Cli.Http;
 
@@ -138,8 +139,3 @@ internal sealed class NodeRepair(MemberResponse member, MemberConnector members)
     private long Since(Func<RepairStatusResponse, long> count) =>
         _initial is null || _latest is null ? 0 : Math.Max(0, count(_latest) - count(_initial));
 }
-
-/// <summary><c>/admin/repair</c>: a node's anti-entropy totals since it started, and its remaining work.</summary>
-internal sealed record RepairStatusResponse(
-    string Name, int Pairs, int PairsOfRepair, int PairsLeft, long Exchanges, long Failed, long KeysRepaired,
-    ScrubProgress? Scrub = null);

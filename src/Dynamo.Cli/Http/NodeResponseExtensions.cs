@@ -1,12 +1,29 @@
 using System.Globalization;
 using System.Net;
 using System.Text.Json.Nodes;
+using Dynamo.Telemetry;
 
 namespace Dynamo.Cli.Http;
 
 /// <summary>Extension methods that parse a node's HTTP responses.</summary>
 internal static class NodeResponseExtensions
 {
+    /// <summary>Returns the tables, or a listing with the error. A node before 0.5.0 has no endpoint.</summary>
+    public static async Task<(TableListing Listing, JsonNode? Document)> ReadTables(
+        this NodeClient node, CancellationToken cancel)
+    {
+        const string path = "/admin/tables";
+        try
+        {
+            var document = await node.JsonIfFound(HttpMethod.Get, path, cancel);
+            return (document is null ? new([]) : node.Deserialize<TableListing>(document, path), document);
+        }
+        catch (CommandFailure failure)
+        {
+            return (new([], failure.Message.Trim()), null);
+        }
+    }
+
     /// <summary>Reads the body as an integer.</summary>
     public static async Task<Int128?> ReadNumber(this HttpResponseMessage response, CancellationToken cancel)
     {

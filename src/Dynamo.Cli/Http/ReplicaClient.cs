@@ -32,16 +32,18 @@ internal sealed class ReplicaClient(NodeClient node)
         await Call<MisdirectedClient[]>("ListMisdirectedClients", "", [], cancel) ?? [];
 
     /// <summary>Waits until the peers of some tables have every earlier write, or until the timeout.</summary>
-    public async Task<TableBarrier[]> Wait(string[] tables, TimeSpan timeout, CancellationToken cancel)
+    public async Task<TableBarrier[]> Wait(
+        string[] tables, TimeSpan timeout, WaitProgress progress, CancellationToken cancel)
     {
         var (results, began) = (new TableBarrier[tables.Length], Time.GetTimestamp());
         var options = new ParallelOptions { MaxDegreeOfParallelism = ParallelTables, CancellationToken = cancel };
         await Parallel.ForAsync(0, tables.Length, options, async (i, token) =>
-            results[i] = await Wait(tables[i], () => Time.GetElapsedTime(began) >= timeout, token));
+            results[i] = await Wait(tables[i], () => Time.GetElapsedTime(began) >= timeout, progress, token));
         return results;
     }
 
-    private async Task<TableBarrier> Wait(string table, Func<bool> isLate, CancellationToken cancel)
+    private async Task<TableBarrier> Wait(
+        string table, Func<bool> isLate, WaitProgress progress, CancellationToken cancel)
     {
         for (ReplicaBarrier? barrier = null; ; await Task.Delay(PollInterval, Time, cancel))
         {
@@ -55,6 +57,7 @@ internal sealed class ReplicaClient(NodeClient node)
                     return new(table, previous.Regions, [$"The replica in {removed} was removed during the wait."]);
                 if (barrier is null) return new(table, [], []);
                 if (barrier.Pending.IsEmpty || isLate()) return new(table, barrier.Regions, barrier.Pending);
+                progress.Report($"{table}: {string.Join(' ', barrier.Pending)}");
             }
             catch (CommandFailure failure) when (failure.ExitCode is ExitCode.Unavailable or ExitCode.Failure)
             {

@@ -2,6 +2,8 @@ using System.Net;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Dynamo.Core;
+using Dynamo.Http;
+using static Dynamo.Core.SafetyProblemKind;
 
 namespace Dynamo.Cli.Http;
 
@@ -9,7 +11,8 @@ namespace Dynamo.Cli.Http;
 /// <remarks>Nodes before version 0.5.0 cannot run the survey, so another member is asked in their place.</remarks>
 /// <param name="node">The client for any node.</param>
 /// <param name="access">The credentials and TLS settings.</param>
-internal sealed class SafetyClient(NodeClient node, NodeAccess? access)
+/// <param name="hasLeft">Whether the node has left the cluster, and so cannot survey it either.</param>
+internal sealed class SafetyClient(NodeClient node, NodeAccess? access, bool hasLeft = false)
 {
     /// <summary>The error message for a cluster in which no node can run the survey.</summary>
     public const string Unsupported =
@@ -29,20 +32,14 @@ internal sealed class SafetyClient(NodeClient node, NodeAccess? access)
     // It exceeds the time that a node takes to give up on an unresponsive member.
     private static readonly TimeSpan MemberTimeout = TimeSpan.FromSeconds(15);
 
-    /// <summary>The <c>table_outage</c> of the last survey, or null if it had none.</summary>
-    public JsonNode? TableOutage { get; private set; }
-
-    /// <summary>The <c>caution</c> of the last survey, or null if it had none.</summary>
-    public string? Caution { get; private set; }
-
     /// <summary>Returns the body of a successful response, or null if no member has the endpoint.</summary>
     /// <exception cref="CommandFailure">The node does not respond, or reports an error or an unmet condition.</exception>
     public async Task<string?> Get(string path, CancellationToken cancel)
     {
-        if (await Get(node, path, cancel) is { } own) return own;
+        if (!hasLeft && await Get(node, path, cancel) is { } own) return own;
         var cluster = await node.Json<ClusterResponse>(NodeClient.ClusterPath, cancel);
         var members = new MemberConnector(node, cluster.Self, cluster.Id, access);
-        foreach (var member in cluster.Members.Where(member => member.Reachable && member.Name != cluster.Self))
+        foreach (var member in cluster.Members.Where(m => (hasLeft || m.Reachable) && m.Name != cluster.Self))
         {
             try
             {
@@ -58,58 +55,49 @@ internal sealed class SafetyClient(NodeClient node, NodeAccess? access)
         return null;
     }
 
-    /// <summary>Returns the problems that remain after a few seconds, or null if no member can report them.</summary>
+    /// <summary>Returns the survey after a few seconds at most, or null if no member can run it.</summary>
     /// <remarks>It repeats the survey only while waiting can help, which it cannot once an operator has to act.</remarks>
-    public async Task<IReadOnlyList<SafetyFinding>?> Problems(CancellationToken cancel)
+    public async Task<SurveyStatus?> SettledSurvey(CancellationToken cancel)
     {
         var started = Time.GetTimestamp();
-        for (var (lastVerified, isFirst) = (started, true); ; isFirst = false)
+        for (var lastVerified = started; ; await Task.Delay(PollInterval, Time, cancel))
         {
-            if (!isFirst) await Task.Delay(PollInterval, Time, cancel);
-            var problems = await Survey(cancel);
+            if (await Survey(cancel) is not { } survey) return null;
 
             // A survey fails for a moment if the node sheds load or its ring changes.
-            if (problems?.Any(static problem => problem.Is(SafetyProblemKind.Unverified)) != true)
-                lastVerified = Time.GetTimestamp();
+            if (!survey.Has(Unverified)) lastVerified = Time.GetTimestamp();
             else if (Time.GetElapsedTime(lastVerified) < SettlingTime) continue;
 
-            if (problems is null || problems.Any(static problem => problem.NeedsOperator)
-                || problems.All(static problem =>
-                    problem.Is(SafetyProblemKind.NoRedundancy) || problem.Is(SafetyProblemKind.NoContacts))
-                || Time.GetElapsedTime(started) >= SettlingTime) return problems;
+            if (Time.GetElapsedTime(started) >= SettlingTime || survey.Problems.Any(static p => p.NeedsOperator)
+                || survey.Problems.All(static p => p.Kind is NoRedundancy or NoContacts)) return survey;
         }
     }
 
     /// <summary>Waits while consistent types are being copied, and returns the problems that they have left.</summary>
-    /// <param name="concerns">Selects the nodes whose missing groups matter.</param>
-    /// <param name="onWaiting">Called with the progress while the copying is not finished.</param>
-    /// <param name="cancel">Stops waiting.</param>
-    public async Task<IReadOnlyList<SafetyFinding>> AwaitGroups(
-        Func<string, bool> concerns, Action<string> onWaiting, CancellationToken cancel)
+    /// <remarks><paramref name="concerns"/> selects the nodes whose missing groups matter.</remarks>
+    public async Task<IReadOnlyList<SafetyProblem>> AwaitGroups(
+        Func<string, bool> concerns, WaitProgress progress, CancellationToken cancel)
     {
-        var (wait, started) = (new GroupWait(concerns, onWaiting), Time.GetTimestamp());
+        var (wait, started) = (new GroupWait(concerns), Time.GetTimestamp());
         while (true)
         {
-            IReadOnlyList<SafetyFinding> problems;
+            SurveyStatus? survey;
             try
             {
-                problems = await Survey(cancel) ?? [];
+                survey = await Survey(cancel);
             }
             catch (CommandFailure failure) when (failure.ExitCode == ExitCode.Unreachable)
             {
-                problems = [Unverified(failure)];
+                survey = SurveyStatus.Failed(failure.Message);
             }
 
             var elapsed = Time.GetElapsedTime(started);
-            if (wait.OnSurvey(problems, elapsed) is { } remaining) return remaining;
+            var (remaining, isOver) = wait.OnSurvey(survey?.Problems ?? [], elapsed);
+            if (isOver) return remaining;
+            await progress.Report(remaining[0].Message, cancel);
             await Task.Delay(elapsed < SettlingTime ? PollInterval : LongPollInterval, Time, cancel);
         }
     }
-
-    /// <summary>Returns the problem of a survey that has failed.</summary>
-    public static SafetyFinding Unverified(Exception fault) => new(
-        SafetyFinding.NameOf(SafetyProblemKind.Unverified),
-        $"It is unknown whether the nodes have their data: {fault.Message}", "Try again.");
 
     private static async Task<string?> Get(NodeClient client, string path, CancellationToken cancel)
     {
@@ -119,46 +107,17 @@ internal sealed class SafetyClient(NodeClient node, NodeAccess? access)
         return (await response.Content.ReadAsStringAsync(cancel)).Trim();
     }
 
-    private async Task<IReadOnlyList<SafetyFinding>?> Survey(CancellationToken cancel)
+    private async Task<SurveyStatus?> Survey(CancellationToken cancel)
     {
         try
         {
-            TableOutage = null;
             if (await Get(ReportPath, cancel) is not { } body) return null;
-            var report = JsonNode.Parse(body);
-            TableOutage = report?["table_outage"];
-            Caution = report?["caution"]?.ToString();
-            var problems = report?["problems"] as JsonArray ?? throw new JsonException("it has no problems");
-            return node.Deserialize<List<SafetyFinding>>(problems, ReportPath);
+            return StatusJson.Read<SurveyStatus>(JsonNode.Parse(body)) is { Problems: not null } survey ? survey
+                : throw new JsonException("it has no problems");
         }
         catch (Exception fault) when (fault is JsonException or CommandFailure { ExitCode: ExitCode.Unavailable })
         {
-            return [Unverified(fault)];
+            return SurveyStatus.Failed(fault.Message);
         }
     }
-}
-
-/// <summary>A <see cref="SafetyProblem"/> in the response of <c>/admin/safety</c>.</summary>
-internal sealed record SafetyFinding(string Kind, string Message, string Remedy, string? Node = null, string? Type = null)
-{
-    /// <summary>Whether the problem may last until an operator intervenes.</summary>
-    public bool NeedsOperator => Is(SafetyProblemKind.MajorityLost) || Is(SafetyProblemKind.Damaged)
-        || Is(SafetyProblemKind.UnmergedRows) || Is(SafetyProblemKind.Unresponsive) || Is(SafetyProblemKind.Unverified)
-        || Is(SafetyProblemKind.MoveStalled);
-
-    /// <summary>Whether keys are unavailable, or may be.</summary>
-    public bool EndangersKeys =>
-        Is(SafetyProblemKind.MajorityLost) || Is(SafetyProblemKind.NoMajority) || Is(SafetyProblemKind.Unverified);
-
-    public static string NameOf(SafetyProblemKind kind) => SafetyProblem.NameOf(kind);
-
-    /// <summary>Returns the problem as a finding. A kind from a later release has an unknown severity.</summary>
-    public HealthFinding ToFinding() => new(
-        Enum.GetValues<SafetyProblemKind>().Where(Is).Select(SafetyProblem.SeverityOf)
-            .FirstOrDefault(HealthSeverity.Unknown),
-        Kind, Node ?? Type ?? "", Message, Remedy);
-
-    public bool Is(SafetyProblemKind kind) => Kind == NameOf(kind);
-
-    public override string ToString() => $"{Message} {Remedy}";
 }

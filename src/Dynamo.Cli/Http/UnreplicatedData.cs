@@ -1,5 +1,5 @@
-using System.Text.Json.Nodes;
 using Dynamo.Core;
+using Dynamo.Http;
 
 namespace Dynamo.Cli.Http;
 
@@ -21,23 +21,15 @@ internal sealed record UnreplicatedData(
         NodeClient node, LinkStatusResponse cluster, CancellationToken cancel)
     {
         var types = (await node.Json("/admin/types", cancel))["types"]!.AsArray();
-        var consistent = Names(types.Where(static type =>
-            (bool?)type!["props"]!["consistent"] == true && (string?)type["name"] != TableType.Name));
-        string[] excluded = [.. LinkCompatibility.Excluded(cluster.Buckets, consistent)];
-        try
+        var consistent = types.Where(static type => (bool?)type!["props"]!["consistent"] == true)
+            .Select(static type => (string)type!["name"]!).Except([TableType.Name]).ToArray();
+        var (listing, _) = await node.ReadTables(cancel);
+        return new(
+            [.. listing.Tables.Select(static t => t.Name)], [.. listing.DeletedTables.Select(static t => t.Name)],
+            consistent, [.. LinkCompatibility.Excluded(cluster.Buckets, consistent)], listing.Error)
         {
-            var listing = await node.JsonIfFound(HttpMethod.Get, "/admin/tables", cancel);
-            return new(
-                Names(listing?["tables"]?.AsArray()), Names(listing?["deleted_tables"]?.AsArray()), consistent,
-                excluded, null)
-            {
-                GlobalTables = Names(listing?["tables"]?.AsArray().Where(static t => t!["replication"] is not null)),
-            };
-        }
-        catch (CommandFailure failure)
-        {
-            return new([], [], consistent, excluded, failure.Message.Trim());
-        }
+            GlobalTables = [.. listing.Tables.Where(static t => t.Replication is not null).Select(static t => t.Name)],
+        };
     }
 
     /// <summary>Returns whether a switch-over may leave live data behind that the operator has not excluded.</summary>
@@ -60,7 +52,4 @@ internal sealed record UnreplicatedData(
         if (Lines().Any()) to.WriteLine($"Not replicated from {cluster}:");
         foreach (var line in Lines()) to.WriteLine(line);
     }
-
-    private static string[] Names(IEnumerable<JsonNode?>? entries) =>
-        [.. (entries ?? []).Select(static entry => (string)entry!["name"]!).Distinct()];
 }

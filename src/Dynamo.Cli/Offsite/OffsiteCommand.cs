@@ -4,6 +4,7 @@ using System.Globalization;
 using Dynamo.Cli.Http;
 using Dynamo.Core;
 using Dynamo.DynamoDb;
+using Dynamo.Http;
 using Dynamo.Telemetry;
 
 namespace Dynamo.Cli.Offsite;
@@ -173,7 +174,7 @@ internal sealed partial class OffsiteCommand(Session session)
         session.Bind(command, async (parse, node, cancel) =>
         {
             var begun = await node.Tables.Offsite<OffsiteSummary>("CheckOffsite", cancel);
-            var began = Time.GetTimestamp();
+            var (began, progress) = (Time.GetTimestamp(), new WaitProgress(session.Terminal.Error));
             while (true)
             {
                 var status = await node.Tables.Offsite<OffsiteSummary>("DescribeOffsite", cancel);
@@ -187,6 +188,8 @@ internal sealed partial class OffsiteCommand(Session session)
                     throw new CommandFailure(ExitCode.Failure, "Timed out: recent writes are NOT protected yet.");
                 }
 
+                var uploads = status.Uploads.Select(static part => $" {part.Table} is {part.Progress:P0} uploaded.");
+                progress.Report($"The restore point is at round {status.PointRound}.{string.Concat(uploads)}");
                 await Task.Delay(PollEvery, Time, cancel);
             }
         });

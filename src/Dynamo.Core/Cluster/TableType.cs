@@ -27,6 +27,13 @@ internal static class TableType
     /// <summary>The request that creates the type unless it exists.</summary>
     public static BucketAdminRequest Creation => new(AdminAction.EnsureType, Prefix, Properties) { Denial = null };
 
+    /// <summary>Returns the words after "the" that name a consistent type, since this one's name is internal.</summary>
+    public static string Phrase(string type) => type == Name ? "table data" : $"consistent type {type}";
+
+    /// <summary>Returns the command that accepts the loss of any consistent type, in quotes.</summary>
+    public static string AcceptLossCommand(string type) =>
+        $"'dynamo bucket-type accept-loss {(type == Name ? "--tables" : type)} --confirm'";
+
     /// <summary>Returns whether an encoded name is that of the type, or of one of its buckets.</summary>
     public static bool Contains(string bucket) => TypedBucket.IsOf(bucket, Prefix);
 

@@ -51,5 +51,5 @@ internal sealed class InFlightAcceptLoss(CoordinatingNode node, RequestOrigin or
     }
 
     private NotReady NotReset() =>
-        new($"The change logs of {request.Type} have not been reset yet. Repeat the request.");
+        new($"The change logs of the {TableType.Phrase(request.Type)} have not been reset yet. Repeat the request.");
 }

@@ -37,10 +37,10 @@ internal sealed class Quarantine
         {
             case { Group: { } group, Key: { } key } when _keys.Count < MaxKeys:
                 _keys.Add(key);
-                return $"one key in partition {group.Partition.Index} of {group.Type}";
+                return $"one key in partition {group.Partition.Index} of the {TableType.Phrase(group.Type)}";
             case { Group: { } group }:
                 _groups.Add(group);
-                return $"partition {group.Partition.Index} of {group.Type}";
+                return $"partition {group.Partition.Index} of the {TableType.Phrase(group.Type)}";
             case { IsRequest: true }:
                 return "none";
             default:

@@ -163,7 +163,7 @@ internal sealed class ListPlan
         var (majority, reachable) = ((owners.Length / 2) + 1, owners.Count(_view.IsReachable));
         rejection = reachable < majority
             ? new Unavailable(QuorumKind.R, majority, reachable)
-            : new NotReady($"Too few voters of {_consistentType.Name} have all the keys of {partition}, so the "
+            : new NotReady($"Too few voters have all the keys of {partition}, so the "
                 + "listing would be incomplete. Retry once they have copied them; "
                 + "`dynamo status` shows whether they can.");
         return null;

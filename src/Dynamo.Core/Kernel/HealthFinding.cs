@@ -9,11 +9,14 @@ namespace Dynamo.Core;
 /// <param name="Remedy">Whole sentences that state what to do, or "".</param>
 internal sealed record HealthFinding(HealthSeverity Severity, string Check, string Subject, string Cause, string Remedy)
 {
+    /// <summary>The index of the finding in the same diagnosis that explains this one, or null for a cause.</summary>
+    public int? FollowsFrom { get; init; }
+
     /// <summary>Whether the finding rules out "Nothing to do".</summary>
-    public bool NeedsAction => Severity != HealthSeverity.Note;
+    internal bool NeedsAction => Severity != HealthSeverity.Note;
 
     /// <summary>The severity's name in JSON and in metric labels.</summary>
-    public string SeverityName => Severity.ToString().ToLowerInvariant();
+    internal string SeverityName => Severity.ToString().ToLowerInvariant();
 
     public override string ToString() => $"{Cause} {Remedy}".TrimEnd();
 }

@@ -61,6 +61,9 @@ public sealed class NodeCounters
     /// <summary>The number of consensus invariants that have been violated since the node started.</summary>
     internal int InvariantViolations { get; private set; }
 
+    /// <inheritdoc cref="Observation.RowsCompared"/>
+    internal long RowsCompared { get; private set; }
+
     /// <summary>The counters and gauges of transactions.</summary>
     internal TransactionCounts Transactions { get; private set; }
 
@@ -101,6 +104,9 @@ public sealed class NodeCounters
                 break;
             case Observation.TransfersLeft left:
                 TransfersLeft = left.Pairs;
+                break;
+            case Observation.RowsCompared rows:
+                RowsCompared += rows.Count;
                 break;
             case Observation.InvariantViolated:
                 InvariantViolations++;

@@ -42,6 +42,9 @@ public abstract partial record Observation
     /// <summary>The number of consensus groups in which this node is waiting for, or taking part in, a change.</summary>
     internal sealed record GroupsUnsettled(int Count) : Observation;
 
+    /// <summary>A voter has compared a page of its rows with the others, in a pass that is not routine.</summary>
+    internal sealed record RowsCompared(int Count) : Observation;
+
     /// <summary>The progress of a transfer to this node.</summary>
     /// <param name="Kind">The kind of data.</param>
     /// <param name="Bytes">The bytes received since the previous report.</param>

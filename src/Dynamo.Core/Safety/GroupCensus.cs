@@ -36,10 +36,13 @@ internal sealed class GroupCensus
         _replies.GetValueOrDefault(node)?.Reports[_offset] is { Fault: GroupFault.Restored } report
         && report.Configuration.Equals(Latest));
 
+    /// <summary>The responding voters that are active, or that will vote while they copy.</summary>
+    public IEnumerable<NodeId> Voting => Latest.Voters.Where(voter => !_unknown.Contains(voter.Node)
+        && RoleOf(voter) is GroupRole.Active or GroupRole.Syncing or GroupRole.Clearing).Select(static v => v.Node);
+
     /// <summary>Whether the responding members serve requests, although some may still be copying.</summary>
     public bool ServesWhileSyncing => Latest is { Epoch: > 0, IsForced: false }
-        && Latest.Voters.Count(voter => !_unknown.Contains(voter.Node)
-            && RoleOf(voter) is GroupRole.Active or GroupRole.Syncing) >= Latest.Majority
+        && Voting.Count() >= Latest.Majority
         && (Latest.Nodes.Any(IsHeldBy) || Latest.Sources.Except(_unknown).Count(IsSource) >= Latest.SourcesNeeded);
 
     /// <summary>Whether the group cannot regain a majority, even if the unknown members return intact.</summary>

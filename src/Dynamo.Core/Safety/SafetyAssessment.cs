@@ -11,6 +11,9 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
 {
     private const string Wait = "Wait before you stop another node: 'dynamo wait safe-to-stop'.";
 
+    private const string PartialCaution =
+        "Hot keys prevented a full comparison, so run 'dynamo repair' before you replace a disk.";
+
     // A majority survives the loss of one voter only if there are at least this many.
     private const int MinVoters = 3;
 
@@ -24,6 +27,7 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
     private readonly SortedSet<NodeId> _removedVoters = [];
     private readonly Dictionary<(Kind Kind, string Type, NodeId Node), int> _groupCounts = [];
     private readonly List<GroupOutage> _outages = [];
+    private readonly SortedDictionary<string, int> _spareNodes = new(StringComparer.Ordinal);
 
     private readonly SharedReplicas _shared = new(
         GroupConfiguration.TargetRingOf(view).Ring, (view.Buckets.NVals | (view.Rings?.NVals ?? default)).Max);
@@ -74,6 +78,8 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
         var owners = GroupOwners.Target(view, type, partition, group.Latest);
         _shared.AddGroup(group, owners, voter => group.IsHeldBy(voter) && !behind.Contains(voter)
             && !Unknown.Contains(voter) && !_damaged.Contains(voter) && !_notServing.Contains(voter));
+        var (data, spare) = (Impact.DataOf(type.Name), CountUsable(group.Voting) - group.Latest.Majority);
+        _spareNodes[data] = Math.Min(spare, _spareNodes.GetValueOrDefault(data, spare));
         if (group.HasUnmergedRows) Count(Kind.UnmergedRows, type);
         foreach (var voter in group.Stalled) Count(Kind.MoveStalled, type, voter);
 
@@ -90,18 +96,20 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
             return;
         }
 
-        if (!group.ServesWhileSyncing)
+        if (Unknown.Count > 0) _unconfirmed.UnionWith(owners);
+        if (group.ServesWhileSyncing)
         {
-            _outages.Add(new GroupOutage(
-                type.Name, partition, [.. group.Latest.Nodes.Where(Unknown.Contains)],
-                group.Latest.Majority - group.Latest.Nodes.Count(group.IsHeldBy)));
+            Count(Kind.GroupsSyncing, type);
+            return;
         }
 
+        _outages.Add(new GroupOutage(
+            type.Name, partition, [.. group.Latest.Nodes.Where(Unknown.Contains)],
+            group.Latest.Majority - group.Latest.Nodes.Count(group.IsHeldBy)));
         if (isLost) _removedVoters.UnionWith(group.Latest.Nodes.Union(group.Latest.Sources).Intersect(view.Departed));
 
         // Without a majority's word, a member that has not responded may know a later configuration. A loss is then
         // not certain, which is reason enough for a warning, but not for advising anyone to accept it.
-        if (Unknown.Count > 0) _unconfirmed.UnionWith(owners);
         Count(isLost && (Unknown.Count == 0 || isPreview) ? Kind.MajorityLost : Kind.NoMajority, type);
     }
 
@@ -119,11 +127,13 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
         var founder = view.Rings?.SoleFounder ?? default;
         var isUnchecked = members.Length > 1
             && (Unknown.Any(node => node == founder) || view.SpokenLevel < HintSurvey.ContactsLevel);
+        var tableOutage = TableOutage.Of(_outages, _ring);
         return new SafetyReport(members, [.. problems], [.. _unconfirmed])
         {
             UncheckedFounder = isUnchecked ? founder : default,
-            Outages = [.. _outages],
-            IsPartial = _isPartial,
+            TableOutage = tableOutage,
+            Impact = NodeData.KnowsCluster(view) ? [.. Impacts(tableOutage)] : [],
+            Caution = _isPartial ? PartialCaution : null,
             SoleHolders = [.. _soleHolders.Union(Unknown)],
         };
     }
@@ -144,12 +154,34 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
     // A move may involve any node, and any node may hold the last rows of a lost group.
     private ImmutableSortedSet<NodeId>? BlockedBy(SafetyProblem problem) => problem.Kind switch
     {
-        Kind.NoMajority => _shared.InUnavailableGroups,
+        Kind.NoMajority or Kind.GroupsSyncing => _shared.InUnavailableGroups,
         Kind.Unresponsive or Kind.Refilling or Kind.HintsPending or Kind.GroupsMissing or Kind.Damaged
             or Kind.NotServing or Kind.CatchingUp or Kind.ReplicasDiffer or Kind.NotCompared or Kind.MoveStalled =>
             _shared.NeededWithout(problem.Node),
         _ => null,
     };
+
+    private IEnumerable<Impact> Impacts(TableOutage? tableOutage)
+    {
+        if (_spareNodes.TryGetValue(Impact.Tables, out var spare))
+            yield return new(Impact.Tables, tableOutage?.UnavailableShare ?? 0, spare);
+        var partitions = _outages.Where(static g => g.Type != TableType.Name).DistinctBy(static g => g.Partition);
+        if (_spareNodes.TryGetValue(Impact.Consistent, out spare))
+            yield return new(Impact.Consistent, (double)partitions.Count() / _ring.PartitionCount, spare);
+
+        // The quorum is sloppy, so any nodes will do.
+        var nodes = view.Ring.Nodes.ToArray();
+        var quorum = WriteQuorum.Resolve(BucketProperties.Standard, new PutOptions(), nodes.Length).W;
+        yield return new(Impact.Ordinary, nodes.Except(Unknown).Count() < quorum ? 1 : 0, CountUsable(nodes) - quorum);
+    }
+
+    // Counts the nodes on which even the member with the most broken connections can rely.
+    private int CountUsable(IEnumerable<NodeId> nodes)
+    {
+        var usable = nodes.Except(Unknown).Except(_damaged).Except(_notServing).ToList();
+        var broken = _disconnected.Where(pair => usable.Contains(pair.Peer)).CountBy(static pair => pair.Observer);
+        return usable.Count - broken.Select(static observer => observer.Value).DefaultIfEmpty().Max();
+    }
 
     private bool IsSuspect(NodeId node) =>
         _refilling.Contains(node) || _withHints.Contains(node) || _damaged.Contains(node) || _notServing.Contains(node);
@@ -216,25 +248,27 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
     {
         var ((kind, type, node), count) = entry;
         var partitions = $"{count} of {_ring.PartitionCount} partitions";
+        var data = TableType.Phrase(type);
         if (kind == Kind.CatchingUp)
-            return CatchingUp(node, $"in {partitions} of the type {type}") with { Type = type, Partitions = count };
+            return CatchingUp(node, $"in {partitions} of the {data}") with { Type = type, Partitions = count };
         var (message, remedy) = kind switch
         {
             Kind.MajorityLost => (
-                $"The consistent type {type} has lost its majority in {partitions}, whose keys are unavailable.",
-                $"{RecoveryAdvice} Otherwise run "
-                    + $"'dynamo bucket-type accept-loss {type} --confirm', which can lose acknowledged writes."),
+                $"The {data} has lost its majority in {partitions}, whose keys are unavailable.",
+                $"{RecoveryAdvice} Otherwise run {TableType.AcceptLossCommand(type)}, "
+                    + "which can lose acknowledged writes."),
             Kind.NoMajority => (
-                $"The consistent type {type} has no active majority in {partitions}, whose keys may be unavailable.",
+                $"The {data} has no active majority in {partitions}, whose keys are unavailable.",
                 "Start the nodes that are down, and wait for those that are copying."),
+            Kind.GroupsSyncing => ($"Most replicas of the {data} are still being copied in {partitions}.", Wait),
             Kind.UnmergedRows => (
-                $"A node keeps rows of {type} in {partitions} that an accepted loss did not merge.",
+                $"A node keeps rows of the {data} in {partitions} that an accepted loss did not merge.",
                 "Replace no disk before you have followed the advice of 'dynamo status'."),
             Kind.MoveStalled => (
-                $"{node} makes no progress in copying the consistent type {type} in {partitions}.",
+                $"{node} makes no progress in copying the {data} in {partitions}.",
                 "Check its disk and its connections; 'dynamo status' names its sources."),
-            Kind.GroupsMissing => ($"{node} lacks the keys of the consistent type {type} in {partitions}.", Wait),
-            _ => ($"The consistent type {type} is moving to new owners in {partitions}.", Wait),
+            Kind.GroupsMissing => ($"{node} lacks the keys of the {data} in {partitions}.", Wait),
+            _ => ($"The {data} is moving to new owners in {partitions}.", Wait),
         };
         return new SafetyProblem(kind, message, remedy) { Node = node, Type = type, Partitions = count };
     }
@@ -255,7 +289,7 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
         {
             var voters = Math.Min(type.NVal, _ring.Nodes.Length);
             if (voters >= MinVoters) continue;
-            var message = $"The consistent type {type.Name} needs every one of its replicas: it has only {voters}.";
+            var message = $"The {TableType.Phrase(type.Name)} needs every one of its replicas: it has only {voters}.";
             yield return new(Kind.NoRedundancy, message, remedy) { Type = type.Name };
         }
 

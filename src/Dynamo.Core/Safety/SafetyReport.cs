@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using System.Text.Json.Serialization;
+using static Dynamo.Core.SafetyProblemKind;
 
 namespace Dynamo.Core;
 
@@ -20,7 +22,7 @@ internal sealed record SafetyRequest : ClientRequest
 /// docs/operations/running.md describes both conditions for operators.
 /// </remarks>
 /// <param name="Nodes">The surveyed members, including joining and leaving ones.</param>
-/// <param name="Problems">The findings, most severe first.</param>
+/// <param name="Problems">The obstacles, most severe first.</param>
 /// <param name="Unconfirmed">The members about which too few others have responded.</param>
 internal sealed record SafetyReport(
     ImmutableArray<NodeId> Nodes, ImmutableArray<SafetyProblem> Problems, ImmutableArray<NodeId> Unconfirmed) : Outcome
@@ -31,14 +33,17 @@ internal sealed record SafetyReport(
     /// <summary>The only initial member if it could not report whether it has contacts, otherwise none.</summary>
     public NodeId UncheckedFounder { get; init; }
 
-    /// <summary>The groups that cannot serve requests.</summary>
-    public ImmutableArray<GroupOutage> Outages { get; init; } = [];
+    /// <summary>The outage of the tables, or null.</summary>
+    public TableOutage? TableOutage { get; init; }
+
+    /// <summary>The impact on each kind of data; empty if the surveying node cannot judge it.</summary>
+    public IReadOnlyList<Impact> Impact { get; init; } = [];
 
     /// <summary>The members whose writes to ordinary buckets are not all known to be on another member.</summary>
     public ImmutableArray<NodeId> SoleHolders { get; init; } = [];
 
-    /// <inheritdoc cref="TreeComparison.IsPartial"/>
-    public bool IsPartial { get; init; }
+    /// <summary>The advice after a comparison that was <see cref="TreeComparison.IsPartial"/>, or null.</summary>
+    public string? Caution { get; init; }
 
     public override bool IsSuccess => true;
 
@@ -48,10 +53,9 @@ internal sealed record SafetyReport(
     /// <summary>Returns the reasons why a member may lack data; none if it has its data.</summary>
     /// <remarks>A startup probe must not wait for Merkle trees, which do not show who is behind either.</remarks>
     public IEnumerable<SafetyProblem> ObstaclesToData(NodeId node) => Problems.Where(problem =>
-        (problem.Node == node && problem.Kind is not
-            (SafetyProblemKind.NoContacts or SafetyProblemKind.ReplicasDiffer or SafetyProblemKind.NotCompared))
-        || problem.Kind == SafetyProblemKind.Unverified
-        || (problem.Kind == SafetyProblemKind.Unresponsive && Unconfirmed.Contains(node)));
+        (problem.Node == node && problem.Kind is not (NoContacts or ReplicasDiffer or NotCompared))
+        || problem.Kind == Unverified
+        || (problem.Kind == Unresponsive && Unconfirmed.Contains(node)));
 
     /// <summary>Returns the reasons not to stop a node or replace its disk; none if that is safe.</summary>
     /// <param name="node">
@@ -65,52 +69,59 @@ internal sealed record SafetyReport(
         if (!node.IsNone && node == Outsider) return [];
         var obstacles = Problems.Where(problem => problem.Kind switch
         {
-            SafetyProblemKind.NoRedundancy => !allowDowntime,
-            SafetyProblemKind.NoContacts => !allowDowntime && (node.IsNone || problem.Node == node),
-            SafetyProblemKind.ReplicasDiffer or SafetyProblemKind.NotCompared when allowDowntime => false,
+            NoRedundancy => !allowDowntime,
+            NoContacts => !allowDowntime && (node.IsNone || problem.Node == node),
+            ReplicasDiffer or NotCompared when allowDowntime => false,
             _ => node.IsNone || (problem.Node != node && problem.Blocks?.Contains(node) != false),
         });
         return allowDowntime || !SoleHolders.Contains(node) ? obstacles : obstacles.DefaultIfEmpty(new(
-            SafetyProblemKind.NoRedundancy,
+            NoRedundancy,
             $"{node} may have the only copy of some writes to buckets, such as those with w=1.",
             "Wait, and start any node that is down. Use --allow-downtime if it keeps its disk, or has lost it."));
     }
 }
 
-/// <summary>A finding of a <see cref="SafetyReport"/>.</summary>
-/// <param name="Kind">The kind of finding.</param>
+/// <summary>An obstacle that a safety survey has found.</summary>
+/// <param name="Kind">The kind of obstacle.</param>
 /// <param name="Message">A description for an operator.</param>
 /// <param name="Remedy">The action to take.</param>
 internal sealed record SafetyProblem(SafetyProblemKind Kind, string Message, string Remedy)
 {
     /// <summary>The node that lacks data or does not respond, or none if the problem is not that of one node.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public NodeId Node { get; init; }
 
     /// <summary>The consistent bucket type concerned, or null.</summary>
     public string? Type { get; init; }
 
     /// <summary>The number of the type's partitions that are concerned.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public int Partitions { get; init; }
 
     /// <summary>The nodes that must not stop because of the problem, or null for all.</summary>
-    public ImmutableSortedSet<NodeId>? Blocks { get; init; }
+    internal ImmutableSortedSet<NodeId>? Blocks { get; init; }
 
-    /// <summary>Returns the name of a kind in the HTTP API, which is also the name of its health check.</summary>
-    public static string NameOf(SafetyProblemKind kind) => JsonNamingPolicy.SnakeCaseLower.ConvertName(kind.ToString());
+    /// <summary>Whether the problem may last until an operator intervenes.</summary>
+    internal bool NeedsOperator =>
+        Kind is MajorityLost or Damaged or UnmergedRows or Unresponsive or Unverified or MoveStalled;
 
-    public static HealthSeverity SeverityOf(SafetyProblemKind kind) => kind switch
+    /// <summary>Whether no majority is known to have all the keys.</summary>
+    internal bool EndangersKeys => Kind is MajorityLost or NoMajority or GroupsSyncing or Unverified;
+
+    public HealthSeverity Severity => Kind switch
     {
-        SafetyProblemKind.MajorityLost or SafetyProblemKind.NoMajority or SafetyProblemKind.Damaged
-            or SafetyProblemKind.NotServing or SafetyProblemKind.NoContacts or SafetyProblemKind.UnmergedRows =>
-            HealthSeverity.Error,
-        SafetyProblemKind.Unverified or SafetyProblemKind.Unresponsive or SafetyProblemKind.NotCompared =>
-            HealthSeverity.Unknown,
-        SafetyProblemKind.RingChanging or SafetyProblemKind.NoRedundancy => HealthSeverity.Note,
+        MajorityLost or NoMajority or Damaged or NotServing or NoContacts or UnmergedRows => HealthSeverity.Error,
+        Unverified or Unresponsive or NotCompared or Other => HealthSeverity.Unknown,
+        RingChanging or NoRedundancy => HealthSeverity.Note,
         _ => HealthSeverity.Warning,
     };
 
-    public HealthFinding ToFinding() =>
-        new(SeverityOf(Kind), NameOf(Kind), Node.IsNone ? Type ?? "" : Node.Name, Message, Remedy);
+    /// <summary>Returns the problem as a finding, whose check has the name of the kind in the HTTP API.</summary>
+    public HealthFinding ToFinding() => new(
+        Severity, JsonNamingPolicy.SnakeCaseLower.ConvertName($"{Kind}"), Node.IsNone ? Type ?? "" : Node.Name,
+        Message, Remedy);
+
+    public override string ToString() => $"{Message} {Remedy}";
 }
 
 /// <summary>The kinds of <see cref="SafetyProblem"/>, most severe first. The HTTP API exposes their names.</summary>
@@ -119,7 +130,7 @@ internal enum SafetyProblemKind
     /// <summary>Groups stay unavailable until an administrator accepts the loss.</summary>
     MajorityLost,
 
-    /// <summary>Groups have too few active voters at present.</summary>
+    /// <summary>Groups have too few voters to serve requests at present.</summary>
     NoMajority,
 
     /// <summary>A member has the only copy of rows that an accepted loss did not merge.</summary>
@@ -145,6 +156,9 @@ internal enum SafetyProblemKind
 
     /// <summary>A member's copies of groups are making no progress.</summary>
     MoveStalled,
+
+    /// <summary>Groups serve requests, but most of their voters are still copying.</summary>
+    GroupsSyncing,
 
     /// <summary>A member is not an active voter in groups that it owns.</summary>
     GroupsMissing,
@@ -172,6 +186,9 @@ internal enum SafetyProblemKind
 
     /// <summary>Some data has too few replicas to spare one, however long the operator waits.</summary>
     NoRedundancy,
+
+    /// <summary>A kind from a later release.</summary>
+    Other,
 }
 
 /// <summary>A group without an active majority.</summary>

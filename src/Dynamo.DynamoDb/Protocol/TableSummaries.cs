@@ -97,8 +97,8 @@ internal static class TableSummaries
             statistics?.SizeBytes, table.TimeToLive?.Attribute,
             [.. table.Indexes.Select(index => new IndexSummary(index.Name, index.IsLocal, index.IsBackfilling)
             {
-                Kind = index.Kind,
-                HotKeyShare = statistics?.HotKeyShareOf(index),
+                Kind = index.IsLocal ? null : index.Kind,
+                HotKeyShare = index.IsLocal ? null : statistics?.HotKeyShareOf(index),
             })])
         {
             Arn = table.Arn,

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using Dynamo.Telemetry;
 
@@ -9,7 +8,17 @@ namespace Dynamo.Http;
     GenerationMode = JsonSourceGenerationMode.Metadata,
     PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
     UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow)]
-[JsonSerializable(typeof(ImmutableArray<TriggerSummary>))]
-[JsonSerializable(typeof(OffsiteSummary))]
+[JsonSerializable(typeof(BackupStatusResponse))]
+[JsonSerializable(typeof(BarrierDocument))]
+[JsonSerializable(typeof(ClusterDiagnosis))]
+[JsonSerializable(typeof(ClusterResponse))]
+[JsonSerializable(typeof(LinkStatusResponse))]
+[JsonSerializable(typeof(NodeReport))]
+[JsonSerializable(typeof(PlanDocument))]
+[JsonSerializable(typeof(PreferenceListResponse))]
+[JsonSerializable(typeof(RepairStatusResponse))]
+[JsonSerializable(typeof(RingResponse))]
+[JsonSerializable(typeof(StagedDocument))]
+[JsonSerializable(typeof(TableListing))]
 [JsonSerializable(typeof(ValueEdit))]
 internal sealed partial class AdminJsonContext : JsonSerializerContext;

@@ -34,37 +34,15 @@ internal static class BackupEndpoint
             }
         }
 
-        var restore = await ctx.Node.Restore().ConfigureAwait(false);
-        await HttpResponses.JsonObject(ctx, json =>
-        {
-            json.WriteString("name", ctx.Node.Self.Name);
-            json.WritePropertyName("backup");
-            if (ctx.Node.LastBackup is { } backup)
-            {
-                json.WriteStartObject();
-                json.WriteString("folder", backup.Folder);
-                json.WriteBoolean("running", backup.IsRunning);
-                json.WriteNumber("bytes", backup.Bytes);
-                json.WriteNumber("bytes_in_all", backup.BytesInAll);
-                json.WriteString("error", backup.Error.Length == 0 ? null : backup.Error);
-                json.WriteEndObject();
-            }
-            else json.WriteNullValue();
-
-            json.WritePropertyName("restore");
-            if (restore is not null)
-            {
-                json.WriteStartObject();
-                json.WriteBoolean("over", restore.IsOver);
-                json.WriteNumber("partitions", restore.Partitions);
-                json.WriteNumber("partitions_left", restore.PartitionsLeft);
-                json.WriteNumber("partitions_left_out", restore.PartitionsLeftOut);
-                json.WriteNumber("keys_taken", restore.KeysTaken);
-                json.WriteString("waits_for", restore.WaitsFor);
-                json.WriteEndObject();
-            }
-            else json.WriteNullValue();
-        }, ctx.IsMethod("POST") ? 202 : 200).ConfigureAwait(false);
+        var response = new BackupStatusResponse(
+            ctx.Node.Self.Name,
+            ctx.Node.LastBackup is { } last
+                ? new(last.Folder, last.IsRunning, last.Bytes, last.BytesInAll, last.Error is "" ? null : last.Error)
+                : null,
+            await ctx.Node.Restore().ConfigureAwait(false) is { } r
+                ? new(r.IsOver, r.Partitions, r.PartitionsLeft, r.PartitionsLeftOut, r.KeysTaken, r.WaitsFor)
+                : null);
+        await StatusJson.Respond(ctx, response, ctx.IsMethod("POST") ? 202 : 200).ConfigureAwait(false);
     }
 
     private static DynamoError? Read(ReadOnlyMemory<byte> bytes, out string folder, out long? rate)

@@ -1,5 +1,3 @@
-using System.Text.Json;
-
 namespace Dynamo.Http;
 
 /// <summary><c>/admin/link</c>: status and administration of cross-cluster replication on this side.</summary>
@@ -23,19 +21,14 @@ internal static class LinkEndpoints
             return;
         }
 
-        await HttpResponses.JsonObject(ctx, json =>
+        var state = barrier.State switch
         {
-            json.WriteString("state", barrier.State switch
-            {
-                LinkBarrierState.Running => "running",
-                LinkBarrierState.Complete => "complete",
-                _ => "none",
-            });
-            json.WriteString("problem", barrier.Problem);
-            json.WriteNumber("hints", barrier.Hints);
-            json.WriteNumber("partitions_to_compare", barrier.Partitions);
-            json.WriteNumber("behind_keys", barrier.Keys);
-        }).ConfigureAwait(false);
+            LinkBarrierState.Running => "running",
+            LinkBarrierState.Complete => "complete",
+            _ => "none",
+        };
+        var response = new BarrierDocument(state, barrier.Problem, barrier.Hints, barrier.Partitions, barrier.Keys);
+        await StatusJson.Respond(ctx, response).ConfigureAwait(false);
     }
 
     /// <summary>Handles POST /admin/link/add, pause, resume, remove and check (a dry run of add).</summary>
@@ -131,38 +124,25 @@ internal static class LinkEndpoints
         }
 
         var nodes = (await node.Status().ConfigureAwait(false)).Nodes.Select(static at => at.Url);
-        await HttpResponses.JsonObject(ctx, json =>
-        {
-            json.WriteString("self", node.Self.Name);
-            json.WriteString("name", node.Founding.ClusterName);
-            json.WriteString("id", node.Founding.ClusterId);
-            json.WriteNumber("partitions", node.Founding.PartitionCount);
-            json.WriteStrings("addresses", linkStatus.Addresses);
-            json.WriteStrings("urls", nodes.Where(static url => url.Length > 0));
-            // Buckets that are not listed have their type's properties.
-            json.WriteStartObject("buckets");
-            foreach (var (bucket, properties) in linkStatus.Buckets) json.WriteString(bucket, properties);
-            json.WriteEndObject();
-            json.WritePropertyName("link");
-            if (current.Latest.Link is { } link) Write(json, link, linkStatus);
-            else json.WriteNullValue();
-        }, status).ConfigureAwait(false);
+
+        // Buckets that are not listed have their type's properties.
+        var response = new LinkStatusResponse(
+            node.Self.Name, node.Founding.ClusterName, node.Founding.ClusterId, node.Founding.PartitionCount,
+            linkStatus.Addresses, [.. nodes.Where(static url => url.Length > 0)], linkStatus.Buckets,
+            current.Latest.Link is { } link ? Describe(link, linkStatus) : null);
+        await StatusJson.Respond(ctx, response, status).ConfigureAwait(false);
     }
 
     // Omits the link's id, which is a shared secret.
-    private static void Write(Utf8JsonWriter json, ClusterLink link, LinkStanding linkStatus)
+    private static LinkDocument Describe(ClusterLink link, LinkStanding linkStatus)
     {
         var progress = linkStatus.Progress?.Name == link.Name ? linkStatus.Progress : null;
-        json.WriteStartObject();
-        json.WriteString("name", link.Name);
-        json.WriteString("cluster", link.ClusterId);
-        json.WriteString("address", link.Address);
-        json.WriteBoolean("paused", link.IsPaused);
-        json.WriteString("problem", progress is null ? "Not all members know about the link yet." : progress.Problem.Length == 0 ? null : progress.ProblemWithKey);
-        json.WriteNumber("behind_seconds", Math.Round(linkStatus.Behind.TotalSeconds, 3));
-        json.WriteNumber("behind_keys", progress?.Keys ?? 0);
-        json.WriteNumber("partitions_to_compare", progress?.Pairs ?? 0);
-        json.WriteStrings("remote_unreachable", linkStatus.RemoteUnreachable.Select(static node => node.Name));
-        json.WriteEndObject();
+        var problem = progress?.ProblemWithKey ?? "Not all members know about the link yet.";
+        return new(
+            link.Name, link.ClusterId, link.Address, link.IsPaused, problem.Length == 0 ? null : problem,
+            Math.Round(linkStatus.Behind.TotalSeconds, 3), progress?.Keys ?? 0, progress?.Pairs ?? 0)
+        {
+            RemoteUnreachable = [.. linkStatus.RemoteUnreachable.Select(static node => node.Name)],
+        };
     }
 }

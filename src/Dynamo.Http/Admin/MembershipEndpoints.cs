@@ -82,13 +82,13 @@ internal static class MembershipEndpoints
 
     private static Task WriteStaged(HttpRequestContext ctx, MembershipAnswer<MembershipStatus> result, int status) =>
         result.Value is not { } membership ? Reject(ctx, result.ToError()!)
-            : HttpResponses.JsonObject(ctx, json => MembershipJson.WriteStaged(json, membership), status);
+            : StatusJson.Respond(ctx, new StagedDocument([.. membership.Staged.Select(MembershipJson.Of)]), status);
 
     private static Task WritePlan(
         HttpRequestContext ctx, MembershipAnswer<MembershipPlan> result, IEnumerable<string> warnings, int status) =>
         result.Value is not { } plan
             ? Reject(ctx, result.ToError()!)
-            : HttpResponses.Json(ctx, json => MembershipJson.Write(json, plan, warnings), status);
+            : StatusJson.Respond(ctx, MembershipJson.Of(plan, warnings), status);
 
     /// <summary>Responds with 503 if a retry may succeed, otherwise with 409.</summary>
     internal static Task Reject(HttpRequestContext ctx, DynamoError error) =>

@@ -3,37 +3,11 @@ namespace Dynamo.Http;
 /// <summary>The endpoints that report whether nodes have their data, and whether they may be stopped.</summary>
 internal static class SafetyEndpoints
 {
-    private const string PartialCaution =
-        "Hot keys prevented a full comparison, so run 'dynamo repair' before you replace a disk.";
-
     /// <summary>Handles GET /admin/safety, which returns the whole report.</summary>
     public static async Task Report(HttpRequestContext ctx)
     {
-        if (await Survey(ctx, comparesBuckets: true).ConfigureAwait(false) is not { } report) return;
-        await HttpResponses.JsonObject(ctx, json =>
-        {
-            json.WriteBoolean("safe_to_stop", !report.ObstaclesToStop().Any());
-            if (report.IsPartial) json.WriteString("caution", PartialCaution);
-            json.WriteObjects("nodes", report.Nodes, node =>
-            {
-                json.WriteString("name", node.Name);
-                json.WriteBoolean("has_data", !report.ObstaclesToData(node).Any());
-                json.WriteBoolean("safe_to_stop", !report.ObstaclesToStop(node).Any());
-            });
-            json.WriteObjects("problems", report.Problems, problem =>
-            {
-                json.WriteString("kind", SafetyProblem.NameOf(problem.Kind));
-                json.WriteString("severity", problem.ToFinding().SeverityName);
-                if (!problem.Node.IsNone) json.WriteString("node", problem.Node.Name);
-                if (problem.Type is { } type) json.WriteString("type", type);
-                if (problem.Partitions > 0) json.WriteNumber("partitions", problem.Partitions);
-                json.WriteString("message", problem.Message);
-                json.WriteString("remedy", problem.Remedy);
-            });
-            if (TableOutage.Of(report.Outages, ctx.Node.Ring) is not { } outage) return;
-            json.WritePropertyName("table_outage");
-            outage.Write(json);
-        }).ConfigureAwait(false);
+        if (await Survey(ctx, comparesBuckets: true).ConfigureAwait(false) is { } report)
+            await StatusJson.Respond(ctx, SurveyStatus.Of(report)).ConfigureAwait(false);
     }
 
     /// <summary>Handles GET /admin/has-data: 200, or 503 and the reasons.</summary>
@@ -56,7 +30,7 @@ internal static class SafetyEndpoints
                 ? JointStop.Obstacles(report, ctx.Node.View(), nodes, allowDowntime == true)
                 : report.ObstaclesToStop(nodes.FirstOrDefault(), allowDowntime == true),
             $"It is safe to stop {(nodes is [] ? "any one node" : string.Join(", ", nodes))}."
-                + Caution(report.UncheckedFounder, nodes) + (report.IsPartial ? $" {PartialCaution}" : "")));
+                + Caution(report.UncheckedFounder, nodes) + $" {report.Caution}".TrimEnd()));
 
         static string Caution(NodeId founder, NodeId[] nodes) => !nodes.Contains(founder) ? ""
             : $" {(nodes.Length == 1 ? "It" : founder.Name)} is the only initial member: start it with an empty data "
@@ -80,11 +54,11 @@ internal static class SafetyEndpoints
         return report.Problems.Select(problem => problem.Kind switch
         {
             SafetyProblemKind.MajorityLost =>
-                $"The consistent type {problem.Type} loses its majority in {problem.Partitions} of "
+                $"The {TableType.Phrase(problem.Type!)} loses its majority in {problem.Partitions} of "
                 + $"{node.Ring.PartitionCount} partitions. Their keys will be unavailable until you run "
-                + $"'dynamo bucket-type accept-loss {problem.Type} --confirm', which can lose acknowledged writes. "
+                + $"{TableType.AcceptLossCommand(problem.Type!)}, which can lose acknowledged writes. "
                 + "If a dead node can be started with its disk, do that instead.",
-            SafetyProblemKind.NoMajority => $"{problem.Message} {problem.Remedy}",
+            SafetyProblemKind.NoMajority => problem.ToString(),
             SafetyProblemKind.Unverified => Unchecked(problem.Message),
             _ => null,
         }).OfType<string>();
@@ -106,7 +80,7 @@ internal static class SafetyEndpoints
 
         if (await Survey(ctx, comparesBuckets).ConfigureAwait(false) is not { } report) return;
         var (obstacles, confirmation) = evaluate(report, nodes);
-        var reasons = string.Join('\n', obstacles.Select(static problem => $"{problem.Message} {problem.Remedy}"));
+        var reasons = string.Join('\n', obstacles);
 
         // A node that is unsure of the membership cannot tell a misspelled name from a member.
         var node = nodes.Except(report.Nodes).FirstOrDefault();

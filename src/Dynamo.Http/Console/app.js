@@ -5,16 +5,15 @@ import { drawConvergence, drawLocalNode } from "./activity.js";
 import { drawAvailability } from "./availability.js";
 import { openBuckets } from "./buckets.js";
 import { listenForFinds, openFind } from "./find.js";
-import { bannerOf } from "./findings.js";
 import { clock, plural } from "./format.js";
 import { setCluster, listenForKeys, openKey } from "./keys.js";
-import { drawLink, addLinkBanner } from "./link.js";
+import { drawLink } from "./link.js";
 import { drawMembership, listenForChanges } from "./membership.js";
 import { listenForNewTables } from "./new-table.js";
 import { drawNodes, rows } from "./nodes.js";
 import { styleIndex } from "./palette.js";
 import { drawRing } from "./ring.js";
-import { addSafetyBanners, drawSafety } from "./safety.js";
+import { addHealthBanners, drawSafety } from "./safety.js";
 import { isOpenTable, openTables, refreshTables } from "./tables.js";
 import { refreshTop } from "./top.js";
 import { drawTraffic } from "./traffic.js";
@@ -24,7 +23,7 @@ import { mayDiscardEdits } from "./unsaved.js";
 const POLL_MS = 2000;
 const views = ["ring", "keys", "tables", "top", "types", "membership"];
 const state = {
-  cluster: null, link: null, ring: null, ringKey: "", overview: null, isFetchingOverview: false, safety: null, isFetchingSafety: false,
+  cluster: null, link: null, ring: null, ringKey: "", overview: null, isFetchingOverview: false, health: null, isFetchingHealth: false,
   lastResponseAt: null, error: "", polling: null, timer: 0, opened: false,
 };
 
@@ -45,13 +44,13 @@ async function pollOnce() {
     state.error = "";
     draw(cluster, node, stats, repair);
     refreshOverview();
-    refreshSafety();
+    refreshHealth();
     refreshTables();
     refreshTop();
   } catch (error) {
     if (error instanceof HttpError && error.status === 401) return askForToken(error);
     state.error = error.message;
-    drawSafety(state.safety = null);
+    drawSafety(state.health = null);
     drawBanners();
   }
   schedulePoll();
@@ -75,12 +74,13 @@ async function refreshOverview() {
 }
 
 // The survey waits for unresponsive members, so it too runs beside the poll.
-async function refreshSafety() {
-  if (state.isFetchingSafety) return;
-  state.isFetchingSafety = true;
-  state.safety = await request("/admin/safety").catch(() => null);
-  state.isFetchingSafety = false;
-  drawSafety(state.safety);
+async function refreshHealth() {
+  if (state.isFetchingHealth) return;
+  state.isFetchingHealth = true;
+  state.health = await request("/admin/health").catch((error) => (
+    { state: "unknown", summary: `Unknown: the health checks could not run: ${error.message}`, findings: [] }));
+  state.isFetchingHealth = false;
+  drawSafety(state.health);
   drawBanners();
 }
 
@@ -97,7 +97,6 @@ async function refreshRing(cluster) {
 
 function draw(cluster, node, stats, repair) {
   state.cluster = cluster;
-  state.node = node;
   pinNode(cluster.self);
   setCluster(cluster);
   document.title = `${cluster.self} – Dynamo console`;
@@ -131,20 +130,8 @@ function drawBanners() {
 }
 
 function addStatusBanners(addBanner) {
-  const { cluster, node } = state;
-  addSafetyBanners(state.safety, addBanner);
-  // The survey and the link have their own banners.
-  for (const finding of node.findings.filter(({ check }) => !["refilling", "catching_up", "link"].includes(check)))
-    addBanner(...bannerOf(finding));
-  const unreachable = rows(cluster).filter((row) => !row.reachable && row.step !== "gone");
-  const downMembers = unreachable.filter((row) => !row.states.includes("joining")).map((row) => row.name);
-  const joiners = unreachable.filter((row) => row.states.includes("joining")).map((row) => row.name);
-  if (joiners.length > 0) addBanner("busy", h("b", null, `${cluster.self} cannot reach ${joiners.join(" and ")} yet. `),
-    "The change waits until the new node is running and has acknowledged it.");
-  if (downMembers.length > 0) addBanner("bad", h("b", null, `${cluster.self} cannot reach ${downMembers.join(" and ")}. `),
-    "Reads and writes of ordinary buckets continue on fallback nodes, which hand off their hints once the owner is reachable again.");
-  addLinkBanner(state.link, addBanner);
-  const { next, transfers_left: left } = cluster.membership ?? {};
+  if (state.health && !state.error) addHealthBanners(state.health, addBanner);
+  const { next, transfers_left: left } = state.cluster.membership ?? {};
   if (next) addBanner("busy", h("b", null, "The ring is changing. "), left > 0 ? `${plural(left, "exchange")} left at this node. ` : "",
     h("a", { href: "#membership" }, "See each node's progress"));
 }

@@ -24,9 +24,3 @@ export function drawLink(link) {
     link.problem && h("p", { class: "wrong" }, link.problem),
     h("p", { class: "quiet" }, "These figures cover only this node. ", command(""), " adds up all nodes of both sides, and pauses, resumes or removes the link."));
 }
-
-// Adds the link's banner, which appears on every view.
-export function addLinkBanner(link, addBanner) {
-  if (link?.problem) addBanner(link.paused ? "busy" : "bad", h("b", null, `Replication to ${link.name} is delayed. `), `${link.problem} `,
-    h("a", { href: "#membership" }, "See the link"));
-}

@@ -34,8 +34,6 @@ export const isMissing = (row) => row.weight === 0 && row.weight_next > 0 && !ro
 
 export const chip = (kind) => h("span", { class: `chip ${labels[kind][1]}` }, labels[kind][0]);
 
-const CERTIFICATE_WARNING_MS = 30 * 86400 * 1000;
-
 // overview is the latest /admin/overview response, or null.
 export function drawNodes(cluster, overview) {
   const all = rows(cluster);
@@ -81,7 +79,7 @@ function nameCell(row) {
 
 function diskUse({ disk_bytes: used, disk_free_bytes: free }) {
   if (free === undefined) return used > 0 ? bytes(used) : "no local disk";
-  return [bytes(used), " ", h("small", { class: free < used / 5 ? "wrong" : "quiet" }, `${bytes(free)} free`)];
+  return [bytes(used), " ", h("small", { class: "quiet" }, `${bytes(free)} free`)];
 }
 
 // The id is missing until every member can report it.
@@ -93,8 +91,7 @@ function encryptionKey({ encryption_key_id: id }) {
 function certificateExpiry({ certificate_not_after: notAfter }) {
   if (!notAfter) return "no TLS";
   const left = Date.parse(notAfter) - Date.now();
-  const kind = left <= 0 ? "wrong" : left < CERTIFICATE_WARNING_MS ? "less" : "quiet";
-  return [notAfter.slice(0, 10), " ", h("small", { class: kind }, left <= 0 ? "expired" : `in ${timeLeft(Date.parse(notAfter) * 1000)}`)];
+  return [notAfter.slice(0, 10), " ", h("small", { class: "quiet" }, left <= 0 ? "expired" : `in ${timeLeft(Date.parse(notAfter) * 1000)}`)];
 }
 
 const share = (row, isMoving) => (isMoving && row.partitions !== row.partitions_next

@@ -1,28 +1,25 @@
-// Shows whether every node has its data, and whether one of them may be stopped.
+// Presents the node's diagnosis (/admin/health): the impact, its causes, and whether a node may be stopped.
 import { $, h, show } from "./dom.js";
-import { TABLE_TYPE } from "./dynamodb.js";
+import { plural } from "./format.js";
 import { setOutage } from "./table-health.js";
 
-const catchingUp = ["refilling", "groups_missing", "catching_up"];
+const MAX_CAUSES = 10;
 
-// report is the latest /admin/safety response, or null if the request failed.
-export function drawSafety(report) {
-  setOutage(report);
-  const reasons = report?.problems.map((problem) => problem.message) ?? ["The members could not be surveyed."];
-  show($("safety"), report?.safe_to_stop
+// health is the latest response, or null if the request failed.
+export function drawSafety(health) {
+  const survey = health?.survey;
+  setOutage(survey);
+  const [reason = "The members could not be surveyed."] = survey?.problems.map((problem) => problem.message) ?? [];
+  show($("safety"), survey?.safe_to_stop
     ? [h("b", null, "Safe to stop one node. "), "Every node has its data."]
-    : [h("b", { class: "less" }, "Not safe to stop a node. "), reasons.slice(0, 3).join(" "), reasons.length > 3 && " …"]);
+    : [h("b", { class: "less" }, "Not safe to stop a node. "), reason]);
 }
 
-export function addSafetyBanners(report, addBanner) {
-  const problems = report?.problems ?? [];
-  const outage = report?.table_outage;
-  const isExplained = ({ kind, type }) => kind === "no_majority" && type === TABLE_TYPE && outage?.start.length > 0;
-  for (const { message, remedy } of [...outage ? [outage] : [], ...problems.filter((problem) => problem.severity === "error" && !isExplained(problem))])
-    addBanner("bad", h("b", null, `${message} `), remedy);
-  // A membership change has its own banner.
-  if (problems.some(({ kind }) => kind === "ring_changing" || kind === "majority_lost")) return;
-  const nodes = [...new Set(problems.filter(({ kind }) => catchingUp.includes(kind)).map(({ node }) => node))];
-  if (nodes.length > 0) addBanner("busy", h("b", null, `${nodes.join(" and ")} ${nodes.length === 1 ? "is" : "are"} refilling. `),
-    "Do not stop another node until this has finished.");
+export function addHealthBanners({ state, summary, findings }, addBanner) {
+  if (state !== "healthy") addBanner(state === "outage" ? "bad" : "busy", h("b", null, summary));
+  for (const finding of findings.filter((cause) => cause.follows_from === undefined).slice(0, MAX_CAUSES)) {
+    const effects = findings.filter((other) => findings[other.follows_from] === finding).map(({ cause }) => cause);
+    addBanner(finding.severity === "error" ? "bad" : "busy", h("b", null, `${finding.cause} `), finding.remedy,
+      effects.length > 0 && h("small", { title: effects.join("\n") }, ` (and ${plural(effects.length, "consequence")})`));
+  }
 }

@@ -1,13 +1,12 @@
-// The outages, background tasks, triggers and damaged backups of tables.
+// The outages, background tasks and triggers of tables.
 import { bar, h, table } from "./dom.js";
-import { bannerOf } from "./findings.js";
 import { count, rate, utcTime } from "./format.js";
 import { card } from "./forms.js";
 
 let outage = null;
 
-// report is the latest /admin/safety response, or null.
-export const setOutage = (report) => { outage = report?.table_outage; };
+// survey is that of the latest /admin/health response, if any.
+export const setOutage = (survey) => { outage = survey?.table_outage; };
 
 const chip = (kind, text) => [" ", h("span", { class: `chip ${kind}` }, text)];
 
@@ -49,11 +48,9 @@ const triggerColumns = [
 // Returns the parts of an /admin/tables response about the table with a name, or about all tables.
 export function healthCards(listing, name) {
   const tasks = (listing?.tasks ?? []).filter((task) => !name || task.table === name);
-  const findings = (listing?.findings ?? []).filter(({ subject }) => !name || subject === name).slice(0, MAX_TASKS);
   const triggers = (listing?.triggers ?? []).filter((trigger) => !name || trigger.table === name);
   const offsite = !name && listing?.offsite;
   return [
-    findings.map(bannerOf).map(([kind, ...content]) => h("p", { class: `banner ${kind}` }, ...content)),
     offsite && card("offsite", "Off-site backups", offsite.lines.map((line) => h("p", null, line))),
     triggers.length > 0 && card(name ? "table-triggers" : "triggers", "Stream triggers",
       h("div", { class: "scrolls" }, table("triggers", triggerColumns, triggers, () => null))),

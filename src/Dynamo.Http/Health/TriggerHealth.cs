@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using Dynamo.Telemetry;
 using static Dynamo.Core.HealthSeverity;
 
@@ -9,15 +8,15 @@ internal static class TriggerHealth
 {
     private const double MaxLagSeconds = 60, MaxPausedLagSeconds = 86_400, RecentDeadLetterSeconds = 3_600;
 
-    public static IEnumerable<HealthFinding> Of(JsonObject listing) =>
-        HealthJson.Each(listing["triggers"]).Select(FindingOf).OfType<HealthFinding>();
+    public static IEnumerable<HealthFinding> Of(IEnumerable<TriggerSummary> triggers) =>
+        triggers.Select(FindingOf).OfType<HealthFinding>();
 
-    private static HealthFinding? FindingOf(JsonObject trigger)
+    private static HealthFinding? FindingOf(TriggerSummary trigger)
     {
-        var (table, name, lag) = ($"{trigger["table"]}", $"{trigger["name"]}", (double?)trigger["lag_seconds"]);
-        var (error, isDeleted) = (TerminalText.Escape($"{trigger["error"]}"), (bool?)trigger["table_deleted"] == true);
+        var (table, name, lag) = (trigger.Table, trigger.Name, trigger.LagSeconds);
+        var (error, isDeleted) = (TerminalText.Escape(trigger.Error ?? ""), trigger.TableDeleted);
         var resume = $"dynamo trigger resume {table} {name}{(isDeleted ? " --deleted" : "")}";
-        return $"{trigger["state"]}" switch
+        return trigger.State switch
         {
             TriggerSummary.Unknown => Finding(Unknown, $"cannot be checked. {error}", ""),
             TriggerSummary.Stopped => Finding(
@@ -28,10 +27,9 @@ internal static class TriggerHealth
                 "trigger_ended"),
             TriggerSummary.Paused => Finding(
                 lag > MaxPausedLagSeconds ? Warning : Note, $"is paused, and {lag:0} s behind.", $"Run '{resume}'."),
-            _ when !(lag > MaxLagSeconds) && (double?)trigger["last_dead_letter_seconds"] < RecentDeadLetterSeconds =>
-                Finding(
-                    Warning, $"has given up on {trigger["dead_letters"]} records, the latest within the last hour.",
-                    $"See the table {trigger["options"]?["dead_letter_table"]}.", "trigger_dead_letters"),
+            _ when !(lag > MaxLagSeconds) && trigger.LastDeadLetterSeconds < RecentDeadLetterSeconds => Finding(
+                Warning, $"has given up on {trigger.DeadLetters} records, the latest within the last hour.",
+                $"See the table {trigger.Options.DeadLetterTable}.", "trigger_dead_letters"),
             TriggerSummary.Failing => Finding(
                 lag > MaxLagSeconds ? Warning : Note, $"is failing, and {lag:0} s behind. {error}",
                 "See 'dynamo trigger list'."),

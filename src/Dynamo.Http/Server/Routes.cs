@@ -74,7 +74,8 @@ internal sealed class Routes(MinuteWindow window)
 
     private readonly Route _cluster = new(Read, 0, 0, AdminEndpoints.Cluster);
     private readonly Route _ring = new(Read, 0, 0, AdminEndpoints.Ring);
-    private readonly Route _node = new(Read, 0, 0, AdminEndpoints.Node);
+    private readonly Route _node = new(Read, 0, 0, NodeHealth.Get);
+    private readonly Route _diagnosis = new(Read, 0, 0, NodeHealth.Diagnose);
     private readonly Route _safety = new(Read, 0, 0, SafetyEndpoints.Report);
     private readonly Route _hasData = new(Read, 0, 0, SafetyEndpoints.HasData);
     private readonly Route _safeToStop = new(Read, 0, 0, SafetyEndpoints.SafeToStop);
@@ -165,6 +166,7 @@ internal sealed class Routes(MinuteWindow window)
         .. Below("/admin/link", _linkChange, "check", "add", "pause", "resume", "remove"),
         new("/admin/ring", _ring),
         new("/admin/node", _node),
+        new("/admin/health", _diagnosis),
         new("/admin/safety", _safety),
         new("/admin/has-data", _hasData),
         new("/admin/safe-to-stop", _safeToStop),

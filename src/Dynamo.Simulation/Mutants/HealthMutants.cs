@@ -9,13 +9,13 @@ internal static class HealthMutants
     public static ImmutableArray<PlantedBug> OfBuckets =>
     [
         new("count-damaged", "calm", "a damaged store counts as a replica",
-            static _ => new Overlook(SafetyProblemKind.Damaged)),
+            static _ => Overlook(SafetyProblemKind.Damaged)),
         new("count-hinted", "calm", "a replica counts although hints are waiting for it",
-            static _ => new Overlook(SafetyProblemKind.HintsPending)),
+            static _ => Overlook(SafetyProblemKind.HintsPending)),
         new("count-differing", "calm", "a replica counts although it has missed a write that left no hint",
-            static _ => new Overlook(SafetyProblemKind.ReplicasDiffer)),
+            static _ => Overlook(SafetyProblemKind.ReplicasDiffer)),
         new("spare-sole-copy", "calm", "a node that is down is safe to stop, whatever it holds",
-            static _ => new SpareSoleCopy()),
+            static _ => new AlterReport(static report => report with { SoleHolders = [] })),
         new("trust-new-owners", "calm", "the new owners after a raised n_val count before they have refilled",
             static _ => new TrustNewOwners()),
     ];
@@ -24,24 +24,31 @@ internal static class HealthMutants
     public static ImmutableArray<PlantedBug> OfVoters(string consistent) =>
     [
         new("count-lagging", consistent, "a voter counts before it has caught up",
-            static _ => new Overlook(SafetyProblemKind.CatchingUp)),
+            static _ => Overlook(SafetyProblemKind.CatchingUp)),
         new("conceal-full-disk", consistent, "a voter whose writes fail does not have its peers keep their journals",
             static _ => new ConcealFullDisk()),
         new("forget-gap", consistent, "a journal's gap is confirmed without being stored",
             static _ => new ForgetGap()),
+        new("conceal-outage", consistent, "the impact counts voters that are down",
+            static _ => new AlterReport(static report => report with
+            {
+                Impact = [.. report.Impact.Select(static data => new Impact(data.Data, 0, 0))],
+            })),
+        new("report-copy-as-outage", consistent, "groups whose voters serve while they copy are reported as an outage",
+            static _ => new AlterReport(static report => report with
+            {
+                Problems = [.. report.Problems.Select(static problem => problem.Kind == SafetyProblemKind.GroupsSyncing
+                    ? problem with { Kind = SafetyProblemKind.NoMajority }
+                    : problem)],
+            })),
     ];
 
-    private sealed class Overlook(SafetyProblemKind kind) : Mutant
-    {
-        public override Outcome OnReply(Outcome outcome) => outcome is SafetyReport report
-            ? report with { Problems = report.Problems.RemoveAll(problem => problem.Kind == kind) }
-            : outcome;
-    }
+    private static AlterReport Overlook(SafetyProblemKind kind) =>
+        new(report => report with { Problems = report.Problems.RemoveAll(problem => problem.Kind == kind) });
 
-    private sealed class SpareSoleCopy : Mutant
+    private sealed class AlterReport(Func<SafetyReport, SafetyReport> alter) : Mutant
     {
-        public override Outcome OnReply(Outcome outcome) =>
-            outcome is SafetyReport report ? report with { SoleHolders = [] } : outcome;
+        public override Outcome OnReply(Outcome outcome) => outcome is SafetyReport report ? alter(report) : outcome;
     }
 
     private sealed class TrustNewOwners : Mutant

@@ -66,7 +66,7 @@ public sealed class BucketSurveyTests
 
         var report = Survey();
 
-        Assert.False(report.IsPartial);
+        Assert.Null(report.Caution);
         Assert.Empty(report.Problems);
         Assert.Empty(report.ObstaclesToStop(Holder));
     }

@@ -27,7 +27,9 @@ public sealed class MovingGroupTests
 
         void AssertServed()
         {
-            Assert.Empty(Assert.IsType<SafetyReport>(c.Cluster.Execute(added[0], new SafetyRequest())).Outages);
+            var report = Assert.IsType<SafetyReport>(c.Cluster.Execute(added[0], new SafetyRequest()));
+            Assert.Equal([0, 0], report.Impact.Select(static data => data.UnavailableShare));
+            Assert.DoesNotContain(report.Problems, static problem => problem.Severity == HealthSeverity.Error);
             Assert.Equal(items, table.Scan(added[0]));
             Assert.Equal(items, table.Query(added[1]));
             Assert.Equal(items, Partitions(c).SelectMany(p => table.Query(added[2], partition: p)!).Order());

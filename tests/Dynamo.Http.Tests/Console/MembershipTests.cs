@@ -36,7 +36,7 @@ public sealed class MembershipTests(ConsoleFixture fixture) : BrowserTest(fixtur
 
         // The change stalls while a member is unreachable, which gives the test time to inspect it.
         cluster.Partition(["node1", "node2"], ["node3"]);
-        await Expect(page["banners"]).ToContainTextAsync("node1 cannot reach node3.");
+        await Expect(page["banners"]).ToContainTextAsync("node3 has been down for");
         await page["commit"].ClickAsync();
         await Expect(page["progress"].Locator(".chip").First).ToHaveTextAsync("changing");
         await Expect(page["progress"].Locator("tr[data-key='node4'] td").First).ToContainTextAsync("joining");

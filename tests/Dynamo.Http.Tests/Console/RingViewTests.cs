@@ -85,7 +85,8 @@ public sealed class RingViewTests(ConsoleFixture fixture) : BrowserTest(fixture)
         cluster.Partition(["node1", "node2"], ["node3"]);
         await Expect(World.Row(page, "node3").Locator(".chip")).ToHaveTextAsync("unreachable");
         await Expect(World.Row(page, "node2").Locator(".chip")).ToHaveTextAsync("reachable");
-        await Expect(page["banners"]).ToContainTextAsync("node1 cannot reach node3.");
+        await Expect(page["banners"].Locator("b"))
+            .ToContainTextAsync(["Degraded: all requests are served, but one more", "node3 has been down for"]);
         await Expect(page["ring-more"]).ToHaveTextAsync("2 of 3 nodes reachable");
         Assert.Equal(
             cluster["node1"].Port.Ring.Share(cluster["node3"].Name), await page.Page.Locator("#segments path.down").CountAsync());

@@ -101,10 +101,10 @@ public sealed class TablesTests(ConsoleFixture fixture) : BrowserTest(fixture)
         cluster.Kill("node2");
         cluster.Kill("node3");
 
-        await Expect(page["banners"]).ToContainTextAsync("has no majority. Start node2 or node3 to end this.");
+        await Expect(page["banners"]).ToContainTextAsync("Outage: all requests fail. Start node2 or node3 to end");
         await Expect(page["tables"]).ToContainTextAsync("100% unavailable stream delayed");
         await Expect(page["tables"]).ToContainTextAsync("by-state (global, partitioned) one key has 60%");
-        await Expect(page["tables-health"]).ToContainTextAsync("The backup nightly of carts is damaged");
+        await Expect(page["banners"]).ToContainTextAsync("The backup nightly of carts is damaged");
         await Expect(page["tables-health"].Locator("td")).ToContainTextAsync(["expiry failing", "<b>timed out</b>"]);
         await TablePageTests.Inspect(page, "table-health");
         Assert.Empty(page.Errors);

@@ -191,8 +191,8 @@ internal sealed class GroupTable : ConsensusTask
         }
         catch (StoreFailedException fault)
         {
-            var error = $"The votes of {type.Name} in {partition} cannot be read ({fault.Message}). "
-                + "If this persists, replace the node's data.";
+            var error = $"The votes of the {TableType.Phrase(type.Name)} in {partition} cannot be read "
+                + $"({fault.Message}). If this persists, replace the node's data.";
             if (IsLoaded) Node.Effects.Observe(new Observation.StoreFailed(error));
             IsLoaded = false;
             return null;

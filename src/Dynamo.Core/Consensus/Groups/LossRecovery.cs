@@ -57,7 +57,7 @@ internal sealed class LossRecovery(
             unconfirmed[type.Name] = new LossFindings(_lostIn, RenewedBy: null, _renewal);
             var silent = string.Join(", ", _members.Keys.Where(member => _members[member] is null));
             var cause = _timeouts > 0 && silent.Length > 0 ? $", and {silent} did not report its state" : "";
-            Finish(new NotReady($"Some partitions of {type.Name} do not serve requests yet{cause}. Repeat the request.")
+            Finish(new NotReady($"Some partitions do not serve requests yet{cause}. Repeat the request.")
             {
                 MergingPartitions = _merging,
             });
@@ -107,7 +107,7 @@ internal sealed class LossRecovery(
         }
         else if (request.OnlyWaits && _confirmed.Count > 0)
         {
-            Finish(new BadRequest($"Some partitions of {type.Name} have a loss that has not been accepted. "
+            Finish(new BadRequest("Some partitions have a loss that has not been accepted. "
                 + "Run 'dynamo status' for the remedies."));
         }
         else if (!MayForce() && _isGenerationServed)

@@ -293,6 +293,8 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
         var resumeAt = _pass == Pass.Routine
             ? Node.RowThrottle.ChargeRoutine(page.Rows.Count * (1 + _peers.Count))
             : Node.RowThrottle.ChargePrompt(page.Rows.Count);
+        if (_pass != Pass.Routine && page.Rows.Count > 0)
+            Node.Effects.Observe(new Observation.RowsCompared(page.Rows.Count));
         _page = null;
         _cursor = page.LastKey;
         if (_pass == Pass.Routine && !page.IsLast) _bookmark.OnRoutinePage(_cursor);

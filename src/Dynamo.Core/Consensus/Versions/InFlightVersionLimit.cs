@@ -67,7 +67,7 @@ internal sealed class InFlightVersionLimit(CoordinatingNode node, RequestOrigin 
         if (now >= RequestDeadline)
         {
             _outcome = new NotReady(
-                $"Some partitions of {request.Type} have no active majority{(Raises ? " with higher versions yet" : "")}. "
+                $"Some partitions have no active majority{(Raises ? " with higher versions yet" : "")}. "
                 + "See 'dynamo status', and repeat the request.");
         }
         else if (now >= _retryAt)
