@@ -4,7 +4,6 @@ using Dynamo.Core;
 using Dynamo.DynamoDb;
 using Dynamo.Embedded;
 using Dynamo.Telemetry;
-using Dynamo.Telemetry.Tests;
 
 namespace Dynamo.Http.Tests;
 
@@ -106,13 +105,11 @@ public sealed class AlertRuleTests : IAsyncLifetime, IDisposable
         };
 
         var file = Path.Combine(_folder, "test.yml");
-        var rules = Repository.Text("config/prometheus-alerts.yml");
-        await File.WriteAllTextAsync(Path.Combine(_folder, "rules.yml"), rules);
 
         // JSON is valid YAML.
         await File.WriteAllTextAsync(file, JsonSerializer.Serialize(new
         {
-            rule_files = (string[])["rules.yml"],
+            rule_files = (string[])[Path.Combine(AppContext.BaseDirectory, "prometheus-alerts.yml")],
             tests = new[] { new { interval = "1m", input_series = series, promql_expr_test = new[] { expectation } } },
         }));
         var start = new ProcessStartInfo("promtool", ["test", "rules", file])

@@ -2,7 +2,6 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Dynamo.Core;
 using Dynamo.Telemetry;
-using Dynamo.Telemetry.Tests;
 
 namespace Dynamo.Http.Tests;
 
@@ -10,7 +9,7 @@ namespace Dynamo.Http.Tests;
 public sealed class StatusJsonTests
 {
     private static readonly JsonNode Released =
-        JsonNode.Parse(Repository.Text("tests/Dynamo.Http.Tests/status-0.9.0.json"))!;
+        JsonNode.Parse(File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "status-0.9.0.json")))!;
 
     [Theory]
     [InlineData("node", typeof(NodeReport))]

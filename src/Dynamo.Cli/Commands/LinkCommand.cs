@@ -117,7 +117,7 @@ internal static class LinkCommand
                 await local.Change(verb, Body(linkName, remoteCluster, parse.GetValue(remoteNodes)), cancel);
             }
 
-            await WaitUntilConnected(local, remote, cancel);
+            await WaitUntilConnected(local, remote, new WaitProgress(session.Terminal.Error), cancel);
             return await Show(session, parse, local, access, unreplicated, cancel);
 
             JsonObject Body(string peerName, LinkStatusResponse cluster, string? nodes) => new()
@@ -177,13 +177,15 @@ internal static class LinkCommand
     }
 
     // Waits until the link has been gossiped to all members of both clusters.
-    private static async Task WaitUntilConnected(LinkedClusterClient local, LinkedClusterClient remote, CancellationToken cancel)
+    private static async Task WaitUntilConnected(
+        LinkedClusterClient local, LinkedClusterClient remote, WaitProgress progress, CancellationToken cancel)
     {
         using var limit = TimeoutAfter(ConnectTimeout, cancel);
         try
         {
             do
             {
+                progress.Report("Not all members of both clusters are connected yet.");
                 await Task.Delay(PollInterval, Time, limit.Token);
                 await local.QueryAll(limit.Token);
                 await remote.QueryAll(limit.Token);

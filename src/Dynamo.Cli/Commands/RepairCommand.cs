@@ -80,7 +80,7 @@ internal static class RepairCommand
             {
                 var hasCorruptRows = repairs.Exists(static r => r.Scrub?.CorruptLeft > 0);
                 problems = await AwaitGroups();
-                await Task.WhenAll(repairs.Select(r => r.AwaitCorruptRows(cancel)));
+                await Task.WhenAll(repairs.Select(r => r.AwaitCorruptRows(progress, cancel)));
                 if (hasCorruptRows) problems = await AwaitGroups();
             }
 

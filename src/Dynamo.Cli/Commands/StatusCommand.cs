@@ -98,7 +98,6 @@ internal static class StatusCommand
                 report?.Storage?.Error is { } error ? $"[red]{Cell(error)}[/]" : Cell(report?.Storage?.Engine),
             ]);
         terminal.Text.WriteLine($"cluster {cluster.Name}, id {cluster.Id}");
-        if (cluster.Membership?.Absence is { Length: > 0 } absence) terminal.Text.WriteLine($"! {absence}");
         terminal.Pretty.Write(table);
         // A request to a node that is known to be unreachable is expected to fail.
         foreach (var row in rows.Where(r => r.Error is not null && r.Member.Reachable))

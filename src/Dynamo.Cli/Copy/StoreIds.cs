@@ -1,5 +1,7 @@
 using System.Text.Json.Nodes;
+using Dynamo.Cli.Diagnosis;
 using Dynamo.Cli.Http;
+using Dynamo.Http;
 
 namespace Dynamo.Cli.Copy;
 
@@ -8,8 +10,6 @@ namespace Dynamo.Cli.Copy;
 /// <param name="IsComplete">Whether every member's id is among them.</param>
 internal sealed record StoreIds(IReadOnlyList<string> Known, bool IsComplete)
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
-
     /// <summary>Returns the ids of some stores; null stands for an id that is unknown.</summary>
     public static StoreIds Of(IReadOnlyList<string?> ids) => new([.. ids.OfType<string>()], !ids.Contains(null));
 
@@ -17,22 +17,10 @@ internal sealed record StoreIds(IReadOnlyList<string> Known, bool IsComplete)
     public static async Task<StoreIds> Query(
         NodeClient node, JsonNode cluster, NodeAccess access, CancellationToken cancel)
     {
-        var members = new MemberConnector(node, (string?)cluster["self"], (string)cluster["id"]!, access);
-        return Of(await Task.WhenAll(cluster["members"]!.AsArray().Select(async member =>
-        {
-            if ((bool?)member!["reachable"] == false) return null;
-            try
-            {
-                var reached = await members.Connect(
-                    (string)member["name"]!, (string?)member["url"] ?? "", Timeout, cancel);
-                using var client = reached.Client;
-                return (string?)(await client.Json("/admin/node", cancel))["store_id"];
-            }
-            catch (CommandFailure)
-            {
-                return null;
-            }
-        })));
+        var all = node.Deserialize<ClusterResponse>(cluster, NodeClient.ClusterPath);
+        var reachable = all with { Members = [.. all.Members.Where(static m => m.Reachable)], Membership = null };
+        var rows = await MemberReport.ReadAll(node, access, reachable, cancel);
+        return Of([.. all.Members.Select(member => Array.Find(rows, row => row.Member == member)?.Report?.StoreId)]);
     }
 
     /// <summary>Returns whether any member still has one of the earlier ids; null if unknown.</summary>

@@ -11,7 +11,7 @@ internal sealed class MemberActivity(NodeClient node, NodeAccess? access)
     private MemberReport[] _rows = [];
     private long _compared, _dropped;
 
-    /// <summary>Describes the transfers, and the other work since the first call. Returns "" if none is known.</summary>
+    /// <summary>Describes the transfers, and the other work since the first call. It may return "".</summary>
     public async Task<string> Describe(CancellationToken cancel)
     {
         var previous = _rows.ToDictionary(static row => row.Member.Name, static row => row.Report);

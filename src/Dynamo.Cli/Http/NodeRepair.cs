@@ -87,7 +87,7 @@ internal sealed class NodeRepair(MemberResponse member, MemberConnector members)
     }, cancel);
 
     /// <summary>Waits while the corrupt rows that the scrub has found are being repaired.</summary>
-    public async Task AwaitCorruptRows(CancellationToken cancel)
+    public async Task AwaitCorruptRows(WaitProgress progress, CancellationToken cancel)
     {
         if (Error is not null || Scrub is not { CorruptLeft: > 0 }) return;
         await Query(async node =>
@@ -95,6 +95,7 @@ internal sealed class NodeRepair(MemberResponse member, MemberConnector members)
             var progressAt = Time.GetTimestamp();
             while (Scrub?.CorruptLeft is > 0 and var left && Time.GetElapsedTime(progressAt) < RowRepairTimeout)
             {
+                progress.Report($"{Name} has {left} corrupt rows left to repair.");
                 await Poll(node, cancel);
                 if (Scrub?.CorruptLeft < left) progressAt = Time.GetTimestamp();
             }

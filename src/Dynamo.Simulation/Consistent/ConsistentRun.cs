@@ -39,6 +39,7 @@ internal sealed class ConsistentRun
         var livenessViolation = run.RunPhases();
         var history = run._workload.History;
         var verdict = run.Check();
+        if (livenessViolation is null) new StatusDrill(run._simulator, verdict).Run();
         if (run._simulator.Invariants!.FirstViolation is { } violation) verdict.Add(ConsensusInvariants.Name, violation);
         return new SimulationReport
         {

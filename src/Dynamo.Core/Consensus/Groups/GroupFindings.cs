@@ -11,10 +11,10 @@ internal static class GroupFindings
         {
             yield return new HealthFinding(
                 HealthSeverity.Error, "unmerged_rows", self.Name,
-                $"A loss of {type.Key} was accepted without the data directory that {self} now has. {self} keeps its "
-                + $"rows of {type.Count()} partitions, and does not vote in them.",
-                $"To recover the rows, run {AcceptLoss(type.Key)}; keys that were deleted since may return. "
-                + $"To discard them, start {self} with an empty data directory.");
+                $"A loss of the {TableType.Phrase(type.Key)} was accepted without the data directory that {self} now "
+                + $"has. {self} keeps its rows of {type.Count()} partitions, and does not vote in them.",
+                $"To recover the rows, run {TableType.AcceptLossCommand(type.Key)}; keys that were deleted since "
+                + $"may return. To discard them, start {self} with an empty data directory.");
         }
 
         foreach (var type in ByType(static group => group.Repair.Unrecovered.Any()))
@@ -25,7 +25,8 @@ internal static class GroupFindings
                 $"{self} has {keys.Count} corrupt rows, the first in the bucket {TypedBucket.Show(keys[0].Bucket)}, "
                 + "of which no reachable node has the same version. It still votes on the other keys of their "
                 + "partitions.",
-                $"Start the members that are down. If their data is lost, run {AcceptLoss(type.Key)}.");
+                "Start the members that are down. "
+                + $"If their data is lost, run {TableType.AcceptLossCommand(type.Key)}.");
         }
 
         IEnumerable<IGrouping<string, ConsensusGroup>> ByType(Func<ConsensusGroup, bool> isAffected) =>
@@ -41,6 +42,4 @@ internal static class GroupFindings
             + $"{GroupGauge.StallTime.TotalMinutes} minutes or more. It keeps restarting the copies.",
             $"Check the disks, load and connections of {self} and of its sources: {string.Join(", ", sources)}.");
     }
-
-    private static string AcceptLoss(string type) => $"'dynamo bucket-type accept-loss {type} --confirm'";
 }
