@@ -18,7 +18,7 @@ internal static class TableNotes
             .Select(static table => Line(table.Name, Sizes(table.HistoryBytes, table.BackupBytes)))),
         .. Section("Replicas in other regions", listing.Tables.SelectMany(Replicas)),
         .. Section("Background tasks", listing.Tasks.Select(static t => Line($"{t.Kind} of {t.Table}", Describe(t)))),
-        .. (listing.Offsite?.Lines ?? []).Select(static line => TerminalText.Escape(line)),
+        .. (listing.Offsite?.Lines ?? []).Select(static line => TerminalText.EscapeMessage(line)),
     ];
 
     private static IEnumerable<string> Section(string title, IEnumerable<string> lines)
@@ -73,6 +73,6 @@ internal static class TableNotes
         if (task.EstimatedEnd is { } end) yield return $"ends at about {end.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC";
 
         // An error can quote an item's key.
-        if (task.LastError is { } error) yield return $"last error: {TerminalText.Escape(error)}";
+        if (task.LastError is { } error) yield return $"last error: {TerminalText.EscapeMessage(error)}";
     }
 }

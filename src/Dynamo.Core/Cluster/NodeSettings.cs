@@ -168,7 +168,7 @@ public sealed record NodeSettings
     /// <summary>Whether the node finalizes an upgrade as soon as every member supports the new level.</summary>
     internal bool FinalizesUpgrades { get; init; }
 
-    /// <summary>The silence after which a member's votes move to fallbacks, or zero for never.</summary>
+    /// <summary>The unfit time after which a member's votes move to fallbacks, or zero for never.</summary>
     internal TimeSpan HealAfter { get; init; } = TimeSpan.FromMinutes(30);
 
     /// <summary>The rule that a planted bug breaks. No configuration file can set it.</summary>

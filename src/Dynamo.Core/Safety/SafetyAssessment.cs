@@ -19,7 +19,7 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
 
     private readonly Ring _ring = GroupConfiguration.TargetRingOf(view).Ring;
     private readonly SortedSet<NodeId> _refilling = [], _withHints = [], _unconfirmed = [], _withoutContacts = [];
-    private readonly SortedSet<NodeId> _damaged = [], _notServing = [];
+    private readonly SortedSet<NodeId> _damaged = [], _notServing = [.. view.Impaired];
     private readonly SortedSet<NodeId> _differing = [], _uncompared = [], _soleHolders = [];
     private readonly List<(NodeId Observer, NodeId Peer)> _disconnected = [];
 
@@ -202,7 +202,11 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
                 yield return Of(
                     Kind.Damaged, "has a damaged or failing store, so its replicas do not count.",
                     "Fix it before you stop another node; 'dynamo status' shows the cause.");
-            if (_notServing.Contains(node))
+            if (view.Impaired.Contains(node))
+                yield return Of(
+                    Kind.NotServing, "keeps failing, so its replicas do not count.",
+                    "Its log has the cause. Fix it before you stop another node.");
+            else if (_notServing.Contains(node))
                 yield return Of(Kind.NotServing, "is not accepting requests.", "See 'dynamo status'.");
             if (_refilling.Contains(node)) yield return Of(Kind.Refilling, "is refilling from the other replicas.", Wait);
             if (_withHints.Contains(node)) yield return Of(Kind.HintsPending, "has yet to receive hints.", Wait);

@@ -68,6 +68,19 @@ public sealed class SickNodeTests
     }
 
     [Fact]
+    public void It_is_not_safe_to_stop_a_node_that_shares_a_group_with_a_flapping_one()
+    {
+        var c = new HealingCluster(after: 120);
+        c.Flap(c.Nodes[4], down: 25, up: 5, times: 1);
+        c.Flap(c.Nodes[4], down: 6, up: 15, times: 1);
+
+        var report = Assert.IsType<SafetyReport>(c.Cluster.Execute(c.Nodes[0], new SafetyRequest()));
+
+        Assert.Contains(report.ObstaclesToStop(c.Nodes[3]), static problem => problem.Message.Contains("keeps failing"));
+        Assert.Empty(report.ObstaclesToStop(c.Nodes[4]));
+    }
+
+    [Fact]
     public void Sick_members_count_towards_the_guard_against_mass_failures()
     {
         var c = new HealingCluster();
