@@ -51,7 +51,7 @@ internal sealed record StagedDocument(IReadOnlyList<ChangeDocument> Staged);
 internal sealed record PlanDocument(
     string BasedOn,
     IReadOnlyList<ChangeDocument> Changes,
-    IReadOnlyList<IgnoredChange> Ignored,
+    IReadOnlyList<IgnoredDocument> Ignored,
     IReadOnlyList<PlannedNodeDocument> Nodes,
     int PartitionsMoved,
     int ReplicasMoved,
@@ -62,7 +62,7 @@ internal sealed record PlanDocument(
     IReadOnlyList<string> Violations,
     IReadOnlyList<string> Warnings);
 
-internal sealed record IgnoredChange(string Change, string Why);
+internal sealed record IgnoredDocument(string Change, string Why);
 
 /// <summary>A node's row in a plan.</summary>
 internal sealed record PlannedNodeDocument(

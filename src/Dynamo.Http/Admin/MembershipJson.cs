@@ -55,7 +55,7 @@ internal static class MembershipJson
         // The sizes are estimated from this node's own data, and null if it has none.
         return new(
             Digest(PlanMark.Of(plan)), [.. plan.Changes.Select(Of)],
-            [.. plan.Ignored.Select(static entry => new IgnoredChange(entry.Change.ToString(), entry.Why))], [.. nodes],
+            [.. plan.Ignored.Select(static entry => new IgnoredDocument($"{entry.Change}", entry.Why))], [.. nodes],
             plan.OwnerMoves.Length, plan.ReplicaMoves.Length, plan.ToMove?.Keys, plan.ToMove?.Bytes,
             MovedIsEstimated: true, [.. moves], [.. plan.Violations.Select(static v => v.Sentence)],
             [.. groupWarnings, .. plan.Warnings]);
