@@ -172,6 +172,16 @@ internal sealed class PropertyParts
         return part;
     }
 
+    /// <summary>Removes a bucket's entry, and returns the index of its part.</summary>
+    public int Remove(string bucket, PropertyEntry entry)
+    {
+        var name = VersionsHash.Mix(StableHash.Of(bucket));
+        var part = (int)(name % Count);
+        _buckets[part]!.Remove(bucket);
+        _digests[part] ^= DigestOf(name, entry);
+        return part;
+    }
+
     private static ulong DigestOf(ulong name, PropertyEntry entry) =>
         VersionsHash.Mix(name ^ VersionsHash.Mix(WireCodec.DigestOf(entry)
             ^ VersionsHash.Mix(entry.Lamport ^ StableHash.Of(entry.Author.Name))));

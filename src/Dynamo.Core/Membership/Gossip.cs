@@ -259,6 +259,9 @@ public sealed class Gossip
     private readonly Dictionary<WriteId, (List<RequestId> Requests, int[] Parts)> _writing = [];
     private ulong _nextWrite;
 
+    // An entry has been removed. It may have been stored with the whole map, before the node knew its protocol level.
+    private bool _mustRewriteMap;
+
     /// <summary>Loads the bucket properties from a store, skipping missing or corrupt metadata entries.</summary>
     /// <remarks>A store that has records but no cluster settings gets the settings of the first release.</remarks>
     public static ImmutableSortedDictionary<string, PropertyEntry> Recall(INodeStore store)
@@ -288,6 +291,7 @@ public sealed class Gossip
         if (!_writing.Remove(id, out var written)) return [];
         // Retry at the next gossip round: with a full disk an immediate retry would fail too.
         if (!result.Ok) _failedParts.UnionWith(written.Parts);
+        if (_failedParts.Count == 0 && _writing.Count == 0) _mustRewriteMap = false;
         return [.. written.Requests.Select(request => (request, result.Error ?? ""))];
     }
 
@@ -300,9 +304,11 @@ public sealed class Gossip
         _failedParts.Clear();
         var id = new WriteId(++_nextWrite);
         _writing.Add(id, (waiting, [.. _unwritten]));
-        effects.Write(id, Rings()?.FormatLevel >= LevelOfParts
-            ? [.. _unwritten.Select(part => Encode(MetadataNameOf(part), EntriesOf(_parts.BucketsOf(part))))]
-            : [Encode(PropertiesCell, Properties)]);
+        var hasParts = Rings()?.FormatLevel >= LevelOfParts;
+        var parts = _unwritten.Select(part => Encode(MetadataNameOf(part), EntriesOf(_parts.BucketsOf(part))));
+        effects.Write(id, !hasParts ? [Encode(PropertiesCell, Properties)]
+            : _mustRewriteMap ? [.. parts, Encode(PropertiesCell, Properties)]
+            : [.. parts]);
         _unwritten.Clear();
     }
 
@@ -349,7 +355,19 @@ public sealed class Gossip
 
     /// <summary>Requests all properties, if the node has chosen the settings in the belief that it was new.</summary>
     /// <remarks>The wait is limited, because the first release ignores the query.</remarks>
-    internal void Refresh() => _refreshRoundsLeft = HasSettings ? MaxRefreshRounds : 0;
+    internal void Refresh(Effects effects)
+    {
+        _refreshRoundsLeft = HasSettings ? MaxRefreshRounds : 0;
+
+        // The only initial member has stored its bucket defaults without asking. They must not reach the older cluster.
+        if (_founding.Members.Length > 1
+            || Properties.GetValueOrDefault(BucketDefaults.Entry) is not { Lamport: BucketDefaults.InitialStamp } own)
+            return;
+        _unwritten.Add(_parts.Remove(BucketDefaults.Entry, own));
+        Buckets = PropertyTable.Of(Properties.Remove(BucketDefaults.Entry));
+        _mustRewriteMap = true;
+        Persist([], effects);
+    }
 
     private bool IsInitialMember => _founding.Members.Any(member => member.Node == _self);
 

@@ -108,7 +108,7 @@ public sealed partial class Membership
     internal NodeId Self => _self;
 
     /// <summary>Called when a node that has been running as a new cluster learns that its cluster is older.</summary>
-    internal Action OnRediscovered { get; init; } = static () => { };
+    internal Action<Effects> OnRediscovered { get; init; } = static _ => { };
 
     /// <inheritdoc cref="FounderGuard.NotServingReason"/>
     internal string? FounderError => _founder.NotServingReason;
@@ -373,7 +373,7 @@ public sealed partial class Membership
         {
             // Any refill so far has covered only the initial members.
             _fill.MarkUnfilled(effects);
-            OnRediscovered();
+            OnRediscovered(effects);
         }
 
         // A node that is waiting to be joined, or has lost its disk, cannot confirm that there are no commits.

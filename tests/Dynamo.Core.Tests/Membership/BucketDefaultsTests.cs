@@ -71,6 +71,43 @@ public class BucketDefaultsTests
         Assert.All(Nodes, node => Assert.Contains("created without that setting", FindingAt(node)!.Cause));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_grown_cluster_keeps_its_defaults_if_its_only_initial_member_loses_its_disk(bool wereSet)
+    {
+        var cluster = new VirtualCluster(nodes: 1, partitions: 8);
+        var (founder, expected) = (cluster.Nodes[0], wereSet ? Two : BucketProperties.Standard);
+        NodeId[] later = [new("n02"), new("n03")];
+        if (wereSet) cluster.InitialBuckets[founder] = Two;
+        cluster.Kill(founder, wipe: true);
+        cluster.Start(founder);
+        foreach (var node in later) cluster.Add(node);
+        cluster.Run(TimeSpan.FromSeconds(3));
+        var origin = new ChangeOrigin(founder, "test", default);
+        MembershipChange[] joins = [.. later.Select(node => new MembershipChange.Join(new(node), origin))];
+        Assert.Equal("", cluster.Change(founder, false, joins));
+        Assert.True(cluster.RunUntil(() => cluster.IsSettled(1), TimeSpan.FromMinutes(2)));
+        cluster.Run(TimeSpan.FromSeconds(3));
+        AssertKept();
+
+        cluster.InitialBuckets[founder] = One;
+        cluster.Partition([founder], later);
+        cluster.Kill(founder, wipe: true);
+        cluster.Start(founder);
+        cluster.Run(TimeSpan.FromSeconds(3));
+        cluster.Heal();
+        cluster.Run(Settle);
+        AssertKept();
+        cluster.Kill(founder);
+        cluster.Start(founder);
+        cluster.Run(TimeSpan.FromSeconds(3));
+        AssertKept();
+
+        void AssertKept() => Assert.All(
+            cluster.Nodes, node => Assert.Equal(expected, cluster.Machine(node).View!.PropertiesOf(Cart.Bucket)));
+    }
+
     [Fact]
     public void A_restored_cluster_has_the_defaults_of_its_backup()
     {
