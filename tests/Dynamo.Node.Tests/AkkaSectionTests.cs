@@ -1,4 +1,8 @@
+using System.Reflection;
 using System.Text.Json.Nodes;
+using Dynamo.Actors;
+using Dynamo.Core;
+using Dynamo.Storage;
 using Dynamo.Testing;
 using Xunit.Abstractions;
 
@@ -74,6 +78,24 @@ public sealed class AkkaSectionTests(ITestOutputHelper output) : IDisposable
         Assert.Contains(error, findings[0].Message);
     }
 
+    // Exit code 2 would blame the file, and keep systemd from restarting the node.
+    [Theory]
+    [InlineData(Membership.Cell)]
+    [InlineData(AddressBook.MetadataName)]
+    public async Task A_damaged_store_is_not_reported_as_an_invalid_akka_section(string entry)
+    {
+        var config = NodeConfig.Load(Write("akka.loglevel = ERROR"), []);
+        var startup = new AkkaStartup(config.Hocon);
+        using var memory = new MemoryEngine();
+        var store = DispatchProxy.Create<IStorageEngine, DamagedStore>();
+        (((DamagedStore)store).Inner, ((DamagedStore)store).Entry) = (memory, entry);
+        using var system = startup.CreateSystem(config.Akka with { Port = 0 }, config.Hocon);
+
+        var fault = await Xunit.Record.ExceptionAsync(() => startup.Start(system, config.Node, store, backup: null));
+
+        Assert.True(fault is DynamoStartException or NodeFailedException, $"{fault}");
+    }
+
     private string Write(string settings)
     {
         var file = Path.Combine(_folder, "node.conf");
@@ -92,5 +114,18 @@ public sealed class AkkaSectionTests(ITestOutputHelper output) : IDisposable
         return (run.ExitCode, [.. JsonNode.Parse(run.Output)!.AsArray()
             .Where(static finding => $"{finding!["what"]}" == "configuration")
             .Select(static finding => ($"{finding!["level"]}", $"{finding["sentence"]}"))]);
+    }
+
+    /// <summary>A store that cannot read one metadata entry.</summary>
+    public class DamagedStore : DispatchProxy
+    {
+        internal MemoryEngine? Inner { get; set; }
+
+        internal string Entry { get; set; } = "";
+
+        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) =>
+            targetMethod!.Name == nameof(INodeStore.Cell) && Entry.Equals(args![0])
+                ? throw new StoreFailedException("The store is damaged.", new IOException("Input/output error"))
+                : targetMethod.Invoke(Inner, args);
     }
 }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Actor.Internal;
 using Akka.Actor.Setup;
@@ -27,36 +28,12 @@ internal sealed class AkkaStartup(Config user)
 
     private readonly bool _hasSection = user.HasPath("akka");
     private readonly TaskCompletionSource<Exception> _error = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private AkkaSettings? _akka;
 
     /// <summary>Starts and discards a node with the same <c>akka</c> section, and returns its warnings.</summary>
     /// <remarks>It has no peers, stores nothing, and listens on a free port of the loopback address.</remarks>
     /// <exception cref="ConfigException">A node would not start.</exception>
-    public static async Task<List<string>> Check(NodeConfig config)
-    {
-        var (startup, self) = (new AkkaStartup(config.Hocon), config.Node.Self);
-        if (!startup._hasSection) return [];
-        var system = startup.CreateSystem(
-            config.Akka with { Host = "127.0.0.1", BindHost = "", Port = 0 },
-            ConfigurationFactory.ParseString($"{SeedNodes} = []").WithFallback(config.Hocon));
-        using var store = new MemoryEngine();
-        try
-        {
-            await startup.Supervise(system, () =>
-            {
-                foreach (var seed in config.Hocon.GetStringList(SeedNodes, [])) _ = Address.Parse(seed);
-                _ = Founding.TryCreate("check", PartitionId.MinCount, 1, [new RingMember(self)], out var alone, out _);
-                var endpoints = config.Node.Endpoints.Clear().Add(self, config.Node.Endpoints[self]);
-                return DynamoSystem.StartAsync(
-                    system, new DynamoActorOptions { Self = self, Founding = alone, Endpoints = endpoints }, store);
-            }).ConfigureAwait(false);
-            return startup.WarningsOf(system);
-        }
-        finally
-        {
-            // A coordinated shutdown could be configured to end the process.
-            ((ExtendedActorSystem)system).Abort();
-        }
-    }
+    public static Task<List<string>> Check(NodeConfig config) => Check(config.Akka, config.Hocon);
 
     /// <summary>Runs the coordinated shutdown, or terminates the system directly if its settings are invalid.</summary>
     public static Task Stop(ActorSystem system)
@@ -76,15 +53,32 @@ internal sealed class AkkaStartup(Config user)
     }
 
     /// <inheritdoc cref="AkkaSettings.CreateSystem(Config)"/>
-    public ActorSystem CreateSystem(AkkaSettings akka, Config hocon) =>
-        _hasSection ? akka.CreateSystem(hocon, CreateWatched) : akka.CreateSystem(hocon);
+    public ActorSystem CreateSystem(AkkaSettings akka, Config hocon)
+    {
+        _akka = akka;
+        return _hasSection ? akka.CreateSystem(hocon, CreateWatched) : akka.CreateSystem(hocon);
+    }
 
-    /// <summary>Calls <see cref="DynamoSystem.StartAsync"/>.</summary>
+    /// <summary>Calls <see cref="DynamoSystem.StartAsync"/> on the result of <see cref="CreateSystem"/>.</summary>
     /// <exception cref="ConfigException">The actors cannot start with the user's settings.</exception>
-    public Task<DynamoSystem> Start(
-        ActorSystem system, DynamoActorOptions options, IStorageEngine store, IStorageEngine? backup) => _hasSection
-        ? Supervise(system, () => DynamoSystem.StartAsync(system, options, store, backup))
-        : DynamoSystem.StartAsync(system, options, store, backup);
+    public async Task<DynamoSystem> Start(
+        ActorSystem system, DynamoActorOptions options, IStorageEngine store, IStorageEngine? backup)
+    {
+        if (!_hasSection) return await DynamoSystem.StartAsync(system, options, store, backup).ConfigureAwait(false);
+        try
+        {
+            return await Supervise(system, () => DynamoSystem.StartAsync(system, options, store, backup))
+                .ConfigureAwait(false);
+        }
+        catch (Exception fault) when (fault.GetBaseException() is not OutOfMemoryException)
+        {
+            // The settings are the cause only if a node without this one's data fails too.
+            await Check(_akka!, ConfigurationFactory.ParseString("akka.loggers = []").WithFallback(user))
+                .ConfigureAwait(false);
+            if (fault is DynamoStartException or NodeFailedException) throw;
+            throw new DynamoStartException($"The node cannot start: {fault.Message}");
+        }
+    }
 
     /// <summary>Loads the parts that Akka needs only later, and returns a warning for each that fails.</summary>
     public List<string> WarningsOf(ActorSystem system)
@@ -116,6 +110,56 @@ internal sealed class AkkaStartup(Config user)
         }
     }
 
+    private static async Task<List<string>> Check(AkkaSettings akka, Config hocon)
+    {
+        var (startup, self) = (new AkkaStartup(hocon), akka.Self);
+        if (!startup._hasSection) return [];
+        var system = startup.CreateSystem(
+            akka with { Host = "127.0.0.1", BindHost = "", Port = 0 },
+            ConfigurationFactory.ParseString($"{SeedNodes} = []").WithFallback(hocon));
+        using var store = new MemoryEngine();
+        try
+        {
+            await Supervise(system, () =>
+            {
+                foreach (var seed in hocon.GetStringList(SeedNodes, [])) _ = Address.Parse(seed);
+                _ = Founding.TryCreate("check", PartitionId.MinCount, 1, [new RingMember(self)], out var alone, out _);
+                var endpoints = ImmutableSortedDictionary<NodeId, NodeEndpoint>.Empty
+                    .Add(self, new NodeEndpoint(akka.Host, akka.Port));
+                return DynamoSystem.StartAsync(
+                    system, new DynamoActorOptions { Self = self, Founding = alone, Endpoints = endpoints }, store);
+            }).ConfigureAwait(false);
+            return startup.WarningsOf(system);
+        }
+        catch (Exception fault) when (fault.GetBaseException() is not OutOfMemoryException)
+        {
+            // These two report only that an actor has stopped.
+            var cause = fault is NodeFailedException or DynamoStartException && startup._error.Task.IsCompleted
+                ? await startup._error.Task.ConfigureAwait(false)
+                : fault;
+            if (cause.GetBaseException() is OutOfMemoryException) throw;
+            throw AkkaSettings.Invalid(cause, hocon);
+        }
+        finally
+        {
+            // A coordinated shutdown could be configured to end the process.
+            ((ExtendedActorSystem)system).Abort();
+        }
+    }
+
+    private static async Task<DynamoSystem> Supervise(ActorSystem system, Func<Task<DynamoSystem>> start)
+    {
+        var starting = Task.Run(async () =>
+        {
+            var node = await start().ConfigureAwait(false);
+            await node.WhenActorsExist().ConfigureAwait(false);
+            return node;
+        });
+        return await Task.WhenAny(starting, system.WhenTerminated).ConfigureAwait(false) == starting
+            ? await starting.ConfigureAwait(false)
+            : throw new NodeFailedException("The actor system has terminated.");
+    }
+
     // ActorSystem.Create does the same, but gives no access to the event stream before it returns.
     private ActorSystemImpl CreateWatched(Config config)
     {
@@ -128,31 +172,6 @@ internal sealed class AkkaStartup(Config user)
         if (Task.WaitAny([started], TimeAfterError) < 0) throw _error.Task.Result;
         started.GetAwaiter().GetResult();
         return system;
-    }
-
-    private async Task<DynamoSystem> Supervise(ActorSystem system, Func<Task<DynamoSystem>> start)
-    {
-        try
-        {
-            var starting = Task.Run(async () =>
-            {
-                var node = await start().ConfigureAwait(false);
-                await node.WhenActorsExist().ConfigureAwait(false);
-                return node;
-            });
-            return await Task.WhenAny(starting, system.WhenTerminated).ConfigureAwait(false) == starting
-                ? await starting.ConfigureAwait(false)
-                : throw new NodeFailedException("The actor system has terminated.");
-        }
-        catch (Exception fault) when (fault is not DynamoStartException || NodeFailure.Of(system).IsCompleted)
-        {
-            // These two report only that an actor has stopped.
-            var cause = fault is NodeFailedException or DynamoStartException && _error.Task.IsCompleted
-                ? await _error.Task.ConfigureAwait(false)
-                : fault;
-            if (cause.GetBaseException() is StoreFailedException or OutOfMemoryException) throw;
-            throw AkkaSettings.Invalid(cause, user);
-        }
     }
 
     // Of the errors in a cascade, the first has the cause.
