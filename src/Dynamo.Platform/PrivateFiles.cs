@@ -30,10 +30,16 @@ internal static class PrivateFiles
         return new FileStream(path, options);
     }
 
-    /// <summary>Creates an empty file in the temporary directory, which is deleted when it is closed.</summary>
-    public static FileStream OpenTemporary() => new(
-        Path.GetTempFileName(), FileMode.Open, FileAccess.ReadWrite, FileShare.None, bufferSize: 64 << 10,
-        FileOptions.DeleteOnClose);
+    /// <summary>Creates an unbuffered file in the temporary directory, which does not outlive the process.</summary>
+    public static FileStream OpenTemporary()
+    {
+        // On Unix, DeleteOnClose works only if the stream is disposed.
+        var file = new FileStream(
+            Path.GetTempFileName(), FileMode.Open, FileAccess.ReadWrite, FileShare.None, bufferSize: 0,
+            OperatingSystem.IsWindows() ? FileOptions.DeleteOnClose : FileOptions.None);
+        if (!OperatingSystem.IsWindows()) File.Delete(file.Name);
+        return file;
+    }
 
     /// <summary>Replaces a file atomically with the given text, in UTF-8.</summary>
     public static void WriteAllText(string path, string text) => WriteAllBytes(path, Encoding.UTF8.GetBytes(text));

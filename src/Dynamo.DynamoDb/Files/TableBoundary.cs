@@ -11,6 +11,8 @@ internal sealed class TableBoundary(ItemFile file, JsonItemReader reader) : IDis
 {
     private const int MaxMemoryBytes = 16 << 20;
 
+    private static readonly string Remedy = $"Put a scan of more than {MaxMemoryBytes >> 20} MiB in its own file.";
+
     private Stream _held = Stream.Null;
     private string? _table = file.DefinedTable;
 
@@ -73,25 +75,31 @@ internal sealed class TableBoundary(ItemFile file, JsonItemReader reader) : IDis
     private void Hold(JsonPart item)
     {
         if (HeldFrom is null) (_held, HeldFrom) = (new MemoryStream(), item.Line);
-        if (_held is MemoryStream memory && memory.Length + item.Json.Length > MaxMemoryBytes)
+        try
         {
-            // A node keeps no items outside its store, which may be encrypted.
-            if (file.Content is not null)
-                throw new InvalidDataException($"Put a scan of more than {MaxMemoryBytes >> 20} MiB in its own file.");
-            _held = PrivateFiles.OpenTemporary();
-            memory.WriteTo(_held);
-        }
+            if (_held is MemoryStream memory && memory.Length + item.Json.Length > MaxMemoryBytes)
+            {
+                // A node keeps no items outside its store, which may be encrypted.
+                _held = file.Content is null ? PrivateFiles.OpenTemporary() : throw new InvalidDataException(Remedy);
+                memory.WriteTo(_held);
+            }
 
-        _held.Write([.. BitConverter.GetBytes(item.Line), .. BitConverter.GetBytes(item.Json.Length)]);
-        _held.Write(item.Json.Span);
+            _held.Write(
+                [.. BitConverter.GetBytes(item.Line), .. BitConverter.GetBytes(item.Json.Length), .. item.Json.Span]);
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+        {
+            throw new InvalidDataException(
+                $"The items cannot be held in {Path.GetTempPath()} (TMPDIR). {error.Message.TrimEnd('.')}. {Remedy}");
+        }
     }
 
     private IEnumerable<JsonPart> Release()
     {
-        using var held = new BinaryReader(_held);
         var length = _held.Position;
         (_held.Position, HeldFrom) = (0, null);
-        while (_held.Position < length)
+        using var held = new BinaryReader(new BufferedStream(_held));
+        while (held.BaseStream.Position < length)
             yield return new JsonPart(held.ReadInt64(), held.ReadBytes(held.ReadInt32()), JsonPartKind.ScanItem);
     }
 }

@@ -114,6 +114,15 @@ public sealed class ItemFileTests : IDisposable
     }
 
     [Fact]
+    public void A_killed_import_cannot_leave_its_temporary_file_behind()
+    {
+        using var file = Platform.PrivateFiles.OpenTemporary();
+
+        // Windows deletes the file when the process ends.
+        Assert.Equal(OperatingSystem.IsWindows(), File.Exists(file.Name));
+    }
+
+    [Fact]
     public async Task Another_encoding_and_an_oversized_item_are_errors()
     {
         Assert.Contains("not valid UTF-8", Assert.Single(await Read(Encoding.Latin1.GetBytes(B.Replace('\'', '"')))));
