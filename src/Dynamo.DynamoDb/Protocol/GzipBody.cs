@@ -17,7 +17,10 @@ internal static class GzipBody
         if (request.Headers.ContentEncoding.Count == 0) return false;
         var header = request.Headers.ContentEncoding.ToString();
         var names = header.ToUpperInvariant().Split(',', StringSplitOptions.TrimEntries);
-        return Array.FindAll(names, static name => name is not ("" or "IDENTITY")) switch
+
+        // Handwritten clients put the character set or Amazon's protocol version here, and send a plain body.
+        names = Array.FindAll(names, static name => name is not ("" or "IDENTITY" or "UTF-8" or "UTF8" or "AMZ-1.0"));
+        return names switch
         {
             [] => false,
             ["GZIP" or "X-GZIP"] => true,

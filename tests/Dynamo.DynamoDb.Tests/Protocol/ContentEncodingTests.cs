@@ -18,6 +18,13 @@ public sealed class ContentEncodingTests : SharedClusterTest
         Assert.Contains(Served, await Post(encoding, [.. Compress(Body[..5]), .. Compress(Body[5..])]));
     }
 
+    [Theory]
+    [InlineData("utf-8")]
+    [InlineData("UTF8")]
+    [InlineData("amz-1.0")]
+    public async Task A_plain_body_is_served_if_the_header_names_no_compression(string encoding) =>
+        Assert.Contains(Served, await Post(encoding, Encoding.UTF8.GetBytes(Body)));
+
     [Fact]
     public async Task The_size_limit_applies_to_the_decompressed_body()
     {
