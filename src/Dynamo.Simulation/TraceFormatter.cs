@@ -50,6 +50,8 @@ internal static class TraceFormatter
 
     public static string? Of(Observation observation) => observation switch
     {
+        Observation.HealthReported { Component: Healer.Component } healing =>
+            $"reports on healing: {string.Join(' ', healing.Findings.Select(static finding => finding.Cause))}",
         Observation.ReachabilityChanged { Reachable: true } seen => $"reaches {seen.Node}",
         Observation.ReachabilityChanged seen => $"cannot reach {seen.Node}",
         Observation.HintStored stored => $"keeps a hint for {stored.Owner}",

@@ -40,6 +40,8 @@ internal sealed class SickNodeDrill(Simulator simulator, Action runLoad)
     /// <summary>Runs the drill, and repairs the nodes. Returns the violation, or null.</summary>
     public string? Run(Fault first, Return comeback, Fault second)
     {
+        // Earlier crashes have scheduled restarts, which would revive a victim.
+        simulator.Run(8 * Second);
         _moves = new MoveChecker(simulator, _brokenSince);
         foreach (var node in simulator.Members) node.Disk.Capacity = AmpleBytes;
         simulator.OnStored += OnStored;

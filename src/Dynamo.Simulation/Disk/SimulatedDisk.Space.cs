@@ -6,6 +6,9 @@ namespace Dynamo.Simulation;
 /// <content>The size of the disk, of which only records take space.</content>
 internal sealed partial class SimulatedDisk : IDiskUsage
 {
+    // A row's clock, ballots and checksum. Values of a few bytes would otherwise vanish in the rounding of a mean.
+    private const int RowOverhead = 100;
+
     /// <summary>The size in bytes, or null for a disk that is neither limited nor measured.</summary>
     public long? Capacity { get; set; }
 
@@ -36,5 +39,6 @@ internal sealed partial class SimulatedDisk : IDiskUsage
         return overflows;
     }
 
-    private static long BytesOf(Key key, StoredRecord? row) => row is null ? 0 : key.Name.Length + row.Record.BodyBytes;
+    private static long BytesOf(Key key, StoredRecord? row) =>
+        row is null ? 0 : RowOverhead + key.Name.Length + row.Record.BodyBytes;
 }
