@@ -1,4 +1,4 @@
-using Dynamo.Actors.Benchmarks.Load;
+using System.Collections.Concurrent;
 using Dynamo.Client;
 using Dynamo.Core;
 
@@ -10,7 +10,7 @@ namespace Dynamo.Actors.Benchmarks;
 internal sealed class BenchKeys(string bucket, int elements)
 {
     private const int AtOnce = 64;
-    private readonly Dictionary<long, Key> _found = [];
+    private readonly ConcurrentDictionary<long, Key> _found = [];
 
     /// <summary>The number of elements per set, or 0 for plain values.</summary>
     public int Elements => elements;
@@ -20,17 +20,15 @@ internal sealed class BenchKeys(string bucket, int elements)
         new(bucket, (int)arguments.Number("--elements", 0));
 
     /// <summary>Returns the key with the given index.</summary>
-    public Key At(long number)
-    {
-        if (_found.TryGetValue(number, out var key)) return key;
-        var name = LoadActor.NameOf(number);
-        key = elements > 0 ? Key.OfData(TypedBucket.Default, bucket, name) : Key.Of(bucket, name);
-        return _found[number] = key;
-    }
+    public Key At(long number) => _found.TryGetValue(number, out var key) ? key : _found[number] = elements > 0
+        ? Key.OfData(TypedBucket.Default, bucket, NameOf(number))
+        : Key.Of(bucket, NameOf(number));
 
     /// <summary>Populates the sets.</summary>
     public Task Fill(DynamoClient client, long sets) => Parallel.ForAsync(
         0, sets, new ParallelOptions { MaxDegreeOfParallelism = AtOnce },
-        async (set, cancel) => await client.Set(bucket, LoadActor.NameOf(set))
+        async (set, cancel) => await client.Set(bucket, NameOf(set))
             .Add(Enumerable.Range(0, elements).Select(static i => $"element{i:d6}"), cancellationToken: cancel));
+
+    private static string NameOf(long number) => $"k{number}";
 }

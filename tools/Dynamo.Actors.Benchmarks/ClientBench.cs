@@ -1,35 +1,25 @@
+using System.Diagnostics;
 using System.Text;
-using Akka.Actor;
-using Akka.Configuration;
 using Dynamo.Actors.Benchmarks.Load;
+using Dynamo.Cli.Bench;
 using Dynamo.Client;
 using Dynamo.Core;
 using Dynamo.Testing.Load;
 
 namespace Dynamo.Actors.Benchmarks;
 
-/// <summary>A measured load through <see cref="DynamoClient"/>, with results sent directly to an actor.</summary>
+/// <summary>A measured load through <see cref="DynamoClient"/>.</summary>
 internal static class ClientBench
 {
     public const string Usage = "client-bench --contacts HOST:PORT,... [--http URL] [--bucket bench] [--host 127.0.0.1] "
-        + "[--coordinate-gets true] [--routing Owners|AnyNode] [--elements 0: sets of so many are read instead of values] "
-        + "[--extra nothing|metadata|index: what values have beside their bytes] "
+        + "[--elements 0: sets of so many are read instead of values] [--extra index: values have two index fields] "
         + "[--session true: runs a load for each line of input]";
 
     public static async Task<int> Run(Arguments arguments)
     {
-        var config = ConfigurationFactory.ParseString($$"""
-            akka { loglevel = ERROR, actor.provider = local }
-            akka.remote.dot-netty.tcp.hostname = "{{arguments.Text("--host", "127.0.0.1")}}"
-            """);
-        using var system = ActorSystem.Create("load", config.WithFallback(DynamoClient.DefaultConfig()));
-        await using var client = DynamoClient.Start(system, new DynamoClientOptions
-        {
-            Contacts = arguments.List("--contacts"),
-            CoordinateGets = arguments.Text("--coordinate-gets", "false") == "true",
-            Routing = Enum.TryParse<RequestRouting>(arguments.Text("--routing", "Owners"), out var routing)
-                ? routing : throw new UsageException($"Unknown --routing value {arguments.Text("--routing")}."),
-        });
+        await using var connected = new ConnectedClient(
+            new DynamoClientOptions { Contacts = arguments.List("--contacts") }, arguments.Text("--host", "127.0.0.1"));
+        var client = connected.Client;
         Dictionary<string, (BenchKeys, BenchValues)> buckets = [];
         if (arguments.Text("--session", "false") == "true") return await Session.Serve(Measure);
         Console.WriteLine((await Measure(arguments)).ToJson());
@@ -51,20 +41,43 @@ internal static class ClientBench
                 await DisableSiblings(arguments.Text("--http"), bucket);
             }
 
-            return await Drive(system, client.Actor, plan, keys, values);
+            return await Drive(client, plan, keys, values);
         }
     }
 
-    private static Task<LoadReport> Drive(
-        ActorSystem system, IActorRef client, LoadPlan plan, BenchKeys keys, BenchValues values)
+    private static async Task<LoadReport> Drive(DynamoClient client, LoadPlan plan, BenchKeys keys, BenchValues values)
     {
-        var done = new TaskCompletionSource<LoadReport>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var driver = Props.Create(() => new Driver(plan, done, client, keys, values));
-        // An open loop measures latency, so it should take as little CPU from the nodes as possible. A closed loop uses
-        // Akka's default dispatcher, like the baselines that it is compared with.
-        system.ActorOf(plan.Rate > 0 ? driver.WithDispatcher(ClientProtocol.Dispatcher) : driver);
-        return done.Task;
+        // Varied bytes cannot be compressed.
+        var body = new byte[plan.ValueBytes];
+        new Random(plan.ValueBytes).NextBytes(body);
+        var clock = Stopwatch.StartNew();
+        var parallel = new ParallelOptions { MaxDegreeOfParallelism = plan.InFlight };
+        if (plan.Loads)
+            await Parallel.ForAsync(0, plan.Keys, parallel, async (key, _) => await Retry.Run(() => Store(key)));
+        double? loadSeconds = plan.Loads ? Math.Round(clock.Elapsed.TotalSeconds, 3) : null;
+        return await new LoadGenerator(plan, Send).Run("client-bench") with { LoadSeconds = loadSeconds };
+
+        async Task Store(long key)
+        {
+            if (await Send(BenchOperation.Put, key, worker: 0) is { } error)
+                throw new InvalidOperationException($"Keys could not be stored: {error}");
+        }
+
+        async Task<string?> Send(BenchOperation step, long key, int worker)
+        {
+            ReadOnlyMemory<byte> context = default;
+            if (step != BenchOperation.Put)
+            {
+                var read = (await client.Get(keys.At(key))).Outcome;
+                if (step == BenchOperation.Get || !read.IsSuccess) return ErrorOf(read);
+                if (read is Found found) context = found.Context;
+            }
+
+            return ErrorOf((await client.Put(keys.At(key), values.Of(key, body), context)).Outcome);
+        }
     }
+
+    private static string? ErrorOf(Outcome outcome) => outcome.IsSuccess ? null : outcome.GetType().Name;
 
     private static async Task DisableSiblings(string node, string bucket)
     {
@@ -72,25 +85,5 @@ internal static class ClientBench
         using var props = new StringContent("""{"props":{"allow_mult":false}}""", Encoding.UTF8, "application/json");
         using var answer = await http.PutAsync(new Uri(new Uri(node), $"/buckets/{bucket}/props"), props);
         answer.EnsureSuccessStatusCode();
-    }
-
-    private sealed class Driver(LoadPlan plan, TaskCompletionSource<LoadReport> done, IActorRef client, BenchKeys keys, BenchValues values)
-        : LoadActor(plan, "client-bench", done)
-    {
-        protected override void Send(Operation operation)
-        {
-            var key = keys.At(operation.Key);
-            client.Tell(operation.IsPut
-                ? new Put(key, values.Of(operation.Key, Value)) { Context = operation.Context, Tag = operation }
-                : new Get(key) { Tag = operation });
-        }
-
-        protected override void OnResponse(object message)
-        {
-            if (message is not DynamoReply reply) return;
-            var operation = (Operation)reply.Command.Tag!;
-            if (reply.Outcome is Found found) operation.Context = found.Context;
-            Ended(operation, reply.Outcome.IsSuccess ? null : reply.Outcome.GetType().Name);
-        }
     }
 }

@@ -17,65 +17,51 @@ internal sealed class BenchCommand : RootCommand
     private const int Success = 0, Failed = 1, Usage = 2, NotPossible = 3;
 
     private static readonly string ExtendedHelp = $"""
-        Measures Dynamo and its baselines on this machine, in interleaved rounds (A B C A B C ...), each in
-        fresh processes. Ratios are computed within a round. All loads are closed
-        loops of half gets, half puts of 100 bytes under 10,000 keys, 64 and 256 in flight, unless a scenario says otherwise.
+        Measures Dynamo.Akka on this machine, in interleaved rounds (A B C A B C ...), each in fresh processes.
+        Ratios are computed within a round. docs/reference/benchmarks.md describes the methods.
 
-        Default scenarios:
-        {Describe(Scenario.All.Where(static s => s.IsDefault))}
+        Scenarios, with their default rounds, turns, seconds and warm-up:
+        {string.Join('\n', Scenario.All.Select(Describe))}
 
-        Optional scenarios (select with --only):
-        {Describe(Scenario.All.Where(static s => !s.IsDefault))}
-
-        A prefix selects a group: "places" runs every "places-*" scenario. "peers" does not include "peers-growth".
-        The peers scenarios, transactions, ranges and compare-cas default to --rounds 1 --turns 3 --seconds 3 --warm-up 25.
-        The dynamodb scenarios default to --rounds 1 --turns 3 --seconds 4 --warm-up 60; dynamodb-patterns to --keys 20000.
-        The availability scenario defaults to --rounds 1 --seconds 30 --warm-up 60 --keys 50000.
-        The cold scenario defaults to --rounds 1 --seconds 8 --warm-up 30 --keys 30000.
-        The large scenarios default to --rounds 1 --seconds 60 --warm-up 30 --keys 600000.
-        The encryption scenario defaults to --rounds 1 --turns 8 --seconds 4 --warm-up 30.
+        A prefix selects a group: "offsite" runs every "offsite-*" scenario. "peers" does not include "peers-tables".
+        If the selected scenarios have different defaults, those are {Describe(Schedule.Standard)}.
 
         Examples:
-          ./build.sh bench --quick                                one short round, to see that everything runs
-          ./build.sh bench --only skeleton,memory,durable         the scenarios behind the throughput goals
-          ./build.sh bench --only latency,kill,idle --out FILE
+          ./build.sh bench --quick --keys 1000                    one short round, to see that everything runs
+          ./build.sh bench --only peers-tables --beside OLD/Dynamo.Node.dll
           ./build.sh bench --only compare --beside OLD/Dynamo.Node.dll --rounds 1 --seconds 3 --turns 20
-          ./build.sh bench --only peers --stores dynamo,etcd --rows mixed,reads
           ./build.sh bench --only peers --rounds 3 --turns 1 --seconds 8 --chart peers.svg
           ./build.sh bench --only availability --targets table,etcd --events none,freeze
-          ./build.sh bench --only dynamodb-patterns --patterns get,put --beside OLD/Dynamo.Node.dll
           ./build.sh bench --only large-table --keys 10000000 --value-bytes 20 --steps restart,rebuild
-          sudo ./build.sh bench --only links                      client-driven versus server-driven, with network latency
 
         Exit codes: 0 done, 1 a request failed or a process crashed, 2 usage error, 3 cannot run on this machine. A
         missed goal is reported but is not a failure, because results depend on the machine.
         """;
 
-    private readonly Option<int?> _rounds = new("--rounds") { Description = "Number of rounds: 1 to 100. Default: 5, or 1 with --quick.", HelpName = "N" };
+    private readonly Option<int?> _rounds =
+        new("--rounds") { Description = "Number of rounds: 1 to 100.", HelpName = "N" };
     private readonly Option<bool> _quick = new("--quick")
     {
-        Description = "Measure for 3 s instead of 8 and 10 s instead of 60, with fewer keys (at most 100,000).",
+        Description = "One round and one turn of 3 s, after a warm-up of 1 s.",
     };
 
-    private readonly Option<string?> _only = new("--only") { Description = "Comma-separated scenarios to run.", HelpName = "LIST" };
+    private readonly Option<string?> _only = new("--only")
+    {
+        Description = $"Comma-separated scenarios to run. Default: {PeersTablesScenario.Name}.",
+        HelpName = "LIST",
+    };
+
     private readonly Option<int?> _seconds = new("--seconds") { Description = "Seconds to measure each load: 1 to 600.", HelpName = "N" };
     private readonly Option<int?> _warmUp = new("--warm-up")
     {
-        Description = "Unmeasured load before measuring: 1 to 600. Default: 60, or 1 with --quick.",
+        Description = "Unmeasured load before measuring: 1 to 600.",
         HelpName = "SECONDS",
     };
 
     private readonly Option<int?> _turns = new("--turns")
     {
-        Description = "Measurements of each subject per round, where subjects alternate: 1 to 1000. "
-            + "Default: 6, or 1 with --quick.",
+        Description = "Measurements of each subject per round, where subjects alternate: 1 to 1000.",
         HelpName = "N",
-    };
-
-    private readonly Option<int?> _rest = new("--rest")
-    {
-        Description = "Disk idle time before latency comparisons: 0 to 3600. Default: 180, or 10 with --quick.",
-        HelpName = "SECONDS",
     };
 
     private readonly Option<bool> _json = new("--json") { Description = "Print the report as JSON." };
@@ -94,20 +80,20 @@ internal sealed class BenchCommand : RootCommand
 
     private readonly Option<string[]> _beside = new("--beside")
     {
-        Description = "Also measure this Dynamo.Node.dll of another build. Repeatable with compare, peers and dynamodb-patterns.",
+        Description = "Also measure the Dynamo.Node.dll of another build. Repeatable where builds take turns.",
         HelpName = "FILE",
     };
 
     private readonly Option<string?> _workloads = new("--workloads")
     {
-        Description = $"Comma-separated workloads for compare and encryption, or all. Default: {CompareWorkload.Mixed}. "
+        Description = $"Comma-separated workloads for compare, or all. Default: {CompareWorkload.Mixed}. "
             + $"Available: {string.Join(", ", CompareWorkload.All.Select(static w => w.Name))}.",
         HelpName = "LIST",
     };
 
     private readonly Option<string> _engine = new Option<string>("--engine")
     {
-        Description = "Storage engine for compare, availability and dynamodb-patterns.",
+        Description = "Storage engine for compare, availability and the scenarios of tables.",
         DefaultValueFactory = static _ => "sqlite",
     }.AcceptOnlyFromAmong("sqlite", "memory", EnginesScenario.Persistence);
 
@@ -118,22 +104,11 @@ internal sealed class BenchCommand : RootCommand
         HelpName = "N",
     };
 
-    private readonly Option<string?> _stores = new("--stores")
-    {
-        Description = $"Comma-separated stores for peers. Default: {string.Join(',', PeersOptions.AllStores)}.",
-        HelpName = "LIST",
-    };
-
-    private readonly Option<string?> _rows = new("--rows")
-    {
-        Description = $"Comma-separated rows for peers. Default: {string.Join(',', PeersOptions.AllRows)}.",
-        HelpName = "LIST",
-    };
-
+    private readonly ListOption _stores = new("--stores", "stores for peers", PeersNames.Stores);
+    private readonly ListOption _rows = new("--rows", "rows for peers", PeersNames.Rows);
     private readonly ListOption _events = new("--events", "events for availability", AvailabilityScenario.Events);
     private readonly ListOption _targets =
         new("--targets", "targets for availability and cold", AvailabilityScenario.Targets);
-    private readonly ListOption _patterns = new("--patterns", "rows for dynamodb-patterns", PatternsScenario.Names);
     private readonly ListOption _steps = new("--steps", "steps for the large scenarios", LargeOptions.AllSteps);
 
     private readonly Option<int> _valueBytes = new("--value-bytes")
@@ -165,8 +140,7 @@ internal sealed class BenchCommand : RootCommand
 
     private readonly Option<int?> _keys = new("--keys")
     {
-        Description = "Number of keys: 100 to 10000000. Default: 20000 in peers, 1000000 in peers-growth and "
-            + "dynamodb-pages, and 10000 in dynamodb-items and the workloads of compare with plain 100-byte values.",
+        Description = "Number of keys or items: 100 to 10000000. The default depends on the scenario.",
         HelpName = "N",
     };
 
@@ -184,8 +158,8 @@ internal sealed class BenchCommand : RootCommand
     {
         Option[] options =
         [
-            _rounds, _quick, _only, _seconds, _warmUp, _turns, _rest, _json, _out, _chart, _data, _beside,
-            _workloads, _engine, _nodes, _stores, _rows, _events, _targets, _patterns, _keys, _node, _load, _tool,
+            _rounds, _quick, _only, _seconds, _warmUp, _turns, _json, _out, _chart, _data, _beside,
+            _workloads, _engine, _nodes, _stores, _rows, _events, _targets, _keys, _node, _load, _tool,
             _steps, _valueBytes, _partitions, _rate, _vectors,
         ];
         foreach (var option in options) Add(option);
@@ -198,8 +172,8 @@ internal sealed class BenchCommand : RootCommand
     internal static IReadOnlyList<Scenario> Choose(string? only, out string? error)
     {
         error = null;
-        if (only is null) return [.. Scenario.All.Where(static s => s.IsDefault)];
-        var names = only.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        var names = (only ?? PeersTablesScenario.Name)
+            .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         if (names.FirstOrDefault(static n => !Scenario.All.Any(s => s.Matches(n))) is { } unknown)
             error = $"There is no scenario named {unknown}; --help lists all.";
         else if (names.Length == 0) error = "--only requires at least one scenario.";
@@ -207,11 +181,10 @@ internal sealed class BenchCommand : RootCommand
     }
 
     /// <summary>Returns a usage error if the run could not write its chart, or else null.</summary>
-    internal static string? CheckChart(string? file, IReadOnlyList<Scenario> scenarios, PeersOptions peers)
+    internal static string? CheckChart(string? file, IReadOnlyList<Scenario> scenarios)
     {
         if (file is null) return null;
-        if (!scenarios.Any(static s => s.Name == "peers") || !peers.Rows.Intersect(PeersChart.Rows).Any())
-            return $"--chart requires --only peers, with one of the rows {string.Join(", ", PeersChart.Rows)}.";
+        if (!scenarios.Any(static s => s.Name == "peers")) return "--chart requires --only peers.";
         return file.Length > 0 && !Directory.Exists(file) && Directory.Exists(Path.GetDirectoryName(Path.GetFullPath(file)))
             ? null
             : $"--chart is '{file}'; it must be a file in an existing directory.";
@@ -234,20 +207,21 @@ internal sealed class BenchCommand : RootCommand
         if (builds.FirstOrDefault(static build => !File.Exists(build)) is { } missing)
             return $"{missing} does not exist; --beside requires the Dynamo.Node.dll of a build.";
         if (builds.Length == 0 && scenarios.Any(static s => s.RequiresOtherBuild))
-            return "The compare scenarios require --beside with the Dynamo.Node.dll of another build.";
+            return "The compare scenario requires --beside with the Dynamo.Node.dll of another build.";
         return builds.Length > 1 && !scenarios.All(static s => s.ComparesBuilds)
-            ? "--beside can be repeated only with the compare, peers and dynamodb-patterns scenarios."
+            ? "--beside can be repeated only with compare, peers, peers-tables and vectors-compare."
             : null;
     }
 
-    private static string Describe(IEnumerable<Scenario> scenarios) =>
-        string.Join('\n', scenarios.Select(static s => $"  {s.Name,-12} {s.Description}"));
+    private static string Describe(Scenario scenario) =>
+        $"  {scenario.Name,-18}{Describe(scenario.Schedule),-16}{scenario.Description}";
+
+    private static string Describe(Schedule s) => $"{s.Rounds}, {s.Turns}, {s.Seconds}, {s.WarmUp}";
 
     private async Task<int> Run(ParseResult parse, CancellationToken invoked)
     {
         var scenarios = Choose(parse.GetValue(_only), out var error);
-        var isQuick = parse.GetValue(_quick);
-        var defaults = isQuick ? Schedule.Quick : Schedule.For(scenarios);
+        var defaults = parse.GetValue(_quick) ? Schedule.Quick : Schedule.For(scenarios);
         var rounds = parse.GetValue(_rounds) ?? defaults.Rounds;
         var seconds = parse.GetValue(_seconds) ?? defaults.Seconds;
         if (rounds is < 1 or > 100) error = "--rounds must be 1 to 100.";
@@ -256,19 +230,18 @@ internal sealed class BenchCommand : RootCommand
         if (warmUp is < 1 or > 600) error = "--warm-up must be 1 to 600.";
         var turns = parse.GetValue(_turns) ?? defaults.Turns;
         if (turns is < 1 or > 1000) error = "--turns must be 1 to 1000.";
-        var rest = parse.GetValue(_rest) ?? (isQuick ? 10 : 180);
-        if (rest is < 0 or > 3600) error = "--rest must be 0 to 3600.";
+        var keys = parse.GetValue(_keys);
+        if (keys is < 100 or > 10_000_000) error = "--keys must be 100 to 10000000.";
         var nodes = parse.GetValue(_nodes);
         if (nodes is < 3 or > 12) error = "--nodes must be 3 to 12.";
         if (parse.GetValue(_node) is not { } node || parse.GetValue(_load) is not { } load || parse.GetValue(_tool) is not { } tool)
             return UsageError("No programs to measure were specified; start this with ./build.sh bench.");
         string[] otherBuilds = [.. (parse.GetValue(_beside) ?? []).Select(static path => Path.GetFullPath(path))];
         error ??= CheckOtherBuilds(otherBuilds, scenarios);
-        var peers = PeersOptions.Parse(parse.GetValue(_stores), parse.GetValue(_rows), parse.GetValue(_keys));
         var workloads = CompareWorkload.Choose(parse.GetValue(_workloads), out var workloadError);
         var chart = parse.GetValue(_chart);
-        error ??= peers.Validate() ?? workloadError ?? CheckChart(chart, scenarios, peers);
-        error ??= _events.Check(parse) ?? _targets.Check(parse) ?? _patterns.Check(parse);
+        error ??= workloadError ?? CheckChart(chart, scenarios) ?? _stores.Check(parse) ?? _rows.Check(parse);
+        error ??= _events.Check(parse) ?? _targets.Check(parse);
         var large = new LargeOptions(
             _steps.Selected(parse), parse.GetValue(_valueBytes), parse.GetValue(_partitions), parse.GetValue(_rate));
         error ??= _steps.Check(parse) ?? large.Validate();
@@ -290,28 +263,23 @@ internal sealed class BenchCommand : RootCommand
             WarmUp = warmUp,
             Turns = turns,
             OtherBuilds = otherBuilds,
-            Peers = peers,
+            Keys = keys,
+            Stores = _stores.Selected(parse),
+            Rows = _rows.Selected(parse),
             Large = large,
             Vectors = parse.GetValue(_vectors)?.FullName,
             Events = _events.Selected(parse),
             Targets = _targets.Selected(parse),
-            Patterns = _patterns.Selected(parse),
             Engine = parse.GetRequiredValue(_engine),
             Nodes = nodes,
-            Workloads = [.. workloads.Select(workload => workload.WithKeys(peers.Keys))],
-            LongSeconds = isQuick ? 10 : 60,
-            // Cloud disks have burst credits, so compared runs must start with the same balance.
-            Rest = TimeSpan.FromSeconds(rest),
-            Hints = isQuick ? 10_000 : 100_000,
-            GrowthKeys = isQuick ? [10_000, 100_000] : [10_000, 1_000_000],
-            IndexedKeys = isQuick ? [10_000, 100_000] : [10_000, 100_000, 1_000_000],
+            Workloads = [.. workloads.Select(workload => workload.WithKeys(keys))],
         };
         var isJson = parse.GetValue(_json);
         try
         {
             var report = await new BenchRun(env, scenarios, rounds, (isJson ? Console.Error : Console.Out).WriteLine).Run(cancel.Token);
             await File.WriteAllTextAsync(parse.GetValue(_out) ?? Path.Combine(folder, "report.json"), report.ToJson(), CancellationToken.None);
-            var lines = isJson ? [report.ToJson()] : report.Describe().Concat(PeersTable.Describe(report, otherBuilds));
+            var lines = isJson ? [report.ToJson()] : report.Describe();
             foreach (var line in lines) Console.WriteLine(line);
             if (chart is not null && !await TryWriteChart(report, chart)) return Failed;
             return report.Failures.Count == 0 ? Success : Failed;

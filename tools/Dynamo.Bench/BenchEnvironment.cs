@@ -1,6 +1,5 @@
 using Dynamo.Bench.Scenarios;
 using Dynamo.Bench.Scenarios.Large;
-using Dynamo.Bench.Scenarios.Peers;
 
 namespace Dynamo.Bench;
 
@@ -33,23 +32,14 @@ internal sealed record BenchEnvironment
     /// <summary>The paths of the Dynamo.Node.dll of the builds to compare with.</summary>
     public required IReadOnlyList<string> OtherBuilds { get; init; }
 
-    /// <summary>The measurement time of fixed-rate scenarios, in seconds.</summary>
-    public required int LongSeconds { get; init; }
+    /// <summary>The number of keys or items, or null for the scenario's default.</summary>
+    public int? Keys { get; init; }
 
-    /// <summary>The time for which the disk is left idle before latency comparisons.</summary>
-    public required TimeSpan Rest { get; init; }
+    /// <summary>The stores of the peers scenario.</summary>
+    public IReadOnlyList<string> Stores { get; init; } = [];
 
-    /// <summary>The number of hints in the hinted handoff benchmark.</summary>
-    public required int Hints { get; init; }
-
-    /// <summary>The small and the large key count of the growth scenario.</summary>
-    public required IReadOnlyList<int> GrowthKeys { get; init; }
-
-    /// <summary>The key counts at which secondary index queries are measured.</summary>
-    public required IReadOnlyList<int> IndexedKeys { get; init; }
-
-    /// <summary>The stores, rows and key count of the peers scenarios.</summary>
-    public PeersOptions Peers { get; init; } = new();
+    /// <summary>The rows of the peers scenario.</summary>
+    public IReadOnlyList<string> Rows { get; init; } = [];
 
     /// <summary>The steps and the data of the large scenarios.</summary>
     public LargeOptions Large { get; init; } = new(LargeOptions.AllSteps);
@@ -59,9 +49,6 @@ internal sealed record BenchEnvironment
 
     /// <summary>The stores that the availability scenario measures.</summary>
     public IReadOnlyList<string> Targets { get; init; } = [];
-
-    /// <summary>The access patterns of the dynamodb-patterns scenario.</summary>
-    public IReadOnlyList<string> Patterns { get; init; } = [];
 
     /// <summary>The fvecs file of the vector scenarios, or null.</summary>
     public string? Vectors { get; init; }

@@ -24,7 +24,7 @@ const string Usage = """
       ./build.sh chaos [--minutes 10] [--seed N] [--faults kill,partition,...] [--set-test] [...]
           Builds, starts five node processes in network namespaces of their own, breaks them under load, and checks that
           nothing acknowledged is lost. ./build.sh chaos --help lists the faults.
-      ./build.sh bench [--quick] [--only memory,skeleton,...] [--rounds 5] [...]
+      ./build.sh bench [--quick] [--only availability,peers,...] [--rounds 5] [...]
           Builds, benchmarks Dynamo and its baselines on this machine, and prints medians and ratios.
           ./build.sh bench --help lists what can be measured.
       ./build.sh platforms [aspire] [windows] [kubernetes]

@@ -12,12 +12,11 @@ namespace Dynamo.Testing.Load;
 /// <param name="InFlight">Operations in flight in a closed loop; null for an open one.</param>
 /// <param name="Rate">Operations begun per second in an open loop; null for a closed one.</param>
 /// <param name="Measured">The results of the measurement period.</param>
-/// <param name="Apart">The results of the separately reported interval; null if there is none.</param>
 /// <param name="ClientCpuSeconds">Processor time that the program itself took while it measured.</param>
 /// <param name="LoadSeconds">How long writing each key once took before; null when that was not done.</param>
 public sealed record LoadReport(
-    string Program, string Mix, string KeyChoice, long Keys, int ValueBytes, int? InFlight, long? Rate, LoadCounts Measured, LoadCounts? Apart,
-    double ClientCpuSeconds, double? LoadSeconds)
+    string Program, string Mix, string KeyChoice, long Keys, int ValueBytes, int? InFlight, long? Rate,
+    LoadCounts Measured, double ClientCpuSeconds, double? LoadSeconds)
 {
     private static readonly JsonSerializerOptions Format = new()
     {

@@ -52,36 +52,10 @@ public sealed class FiguresTests
     [InlineData(10, 10, false, false)]
     public void A_goal_can_be_an_upper_bound_on_the_ratio(double of, double to, bool isAtMost, bool isLower)
     {
-        IReadOnlyList<Sample>[] rounds = [[new Sample("client", (Sample.GetMean, of)), new Sample("server", (Sample.GetMean, to))]];
-        Assert.Equal(isAtMost, new Comparison("client", "server", Sample.GetMean, Goal.AtMost(0.6)).Report(rounds)!.IsMet);
-        Assert.Equal(isLower, new Comparison("client", "server", Sample.GetMean, Goal.Lower).Report(rounds)!.IsMet);
-    }
-
-    [Theory]
-    [InlineData(4, 5, true)]
-    [InlineData(4, 5.01, false)]
-    [InlineData(40, 44, true)]
-    [InlineData(40, 44.1, false)]
-    [InlineData(40, 3, true)]
-    public void Background_work_may_add_a_tenth_or_a_millisecond(double calm, double busy, bool isMet)
-    {
-        IReadOnlyList<Sample>[] rounds = [[new Sample("calm", (Sample.AllP999, calm)), new Sample("busy", (Sample.AllP999, busy))]];
-        Assert.Equal(isMet, new Comparison("busy", "calm", Sample.AllP999, Goal.SmallIncrease).Report(rounds)!.IsMet);
-    }
-
-    [Theory]
-    [InlineData(10, 13, true, false)]
-    [InlineData(10, 13.1, false, false)]
-    [InlineData(6, 8, false, true)]
-    [InlineData(6, 8.1, false, false)]
-    [InlineData(6, 6, true, true)]
-    [InlineData(6, 2, true, true)]
-    public void Growth_can_be_limited_by_a_factor_or_by_a_difference(double few, double many, bool isWithinFactor, bool isWithinSum)
-    {
-        IReadOnlyList<Sample>[] rounds = [[Ops("few", few), Ops("many", many)]];
-        var comparison = new Comparison("many", "few", Sample.OpsPerSecond);
-        Assert.Equal(isWithinFactor, (comparison with { Goal = Goal.AtMost(1.3) }).Report(rounds)!.IsMet);
-        Assert.Equal(isWithinSum, (comparison with { Goal = Goal.AtMostMore(2) }).Report(rounds)!.IsMet);
+        IReadOnlyList<Sample>[] rounds =
+            [[new Sample("client", (Sample.P50, of)), new Sample("server", (Sample.P50, to))]];
+        Assert.Equal(isAtMost, new Comparison("client", "server", Sample.P50, Goal.AtMost(0.6)).Report(rounds)!.IsMet);
+        Assert.Equal(isLower, new Comparison("client", "server", Sample.P50, Goal.Lower).Report(rounds)!.IsMet);
     }
 
     [Fact]

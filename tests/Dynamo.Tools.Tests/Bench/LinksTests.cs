@@ -20,7 +20,7 @@ public sealed class LinksTests
     [InlineData("dynbench1-c", false)]
     [InlineData("dynbench2147483647-1", true)]
     public void A_namespace_is_a_leftover_once_its_process_has_exited(string name, bool isLeft) =>
-        Assert.Equal(isLeft && OperatingSystem.IsLinux(), OperatingSystem.IsLinux() && LinksScenario.IsLeftover(name));
+        Assert.Equal(isLeft && OperatingSystem.IsLinux(), OperatingSystem.IsLinux() && PlacesScenario.IsLeftover(name));
 
     [HostsFact]
     public async Task A_link_adds_its_configured_delay_in_each_direction()

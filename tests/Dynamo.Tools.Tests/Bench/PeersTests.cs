@@ -6,7 +6,7 @@ using Dynamo.Bench.Scenarios.Peers;
 
 namespace Dynamo.Bench.Tests;
 
-/// <summary>Tests the options, the byte counter, the table and the chart of the peers scenario.</summary>
+/// <summary>Tests the options, the byte counter, the report and the chart of the peers scenario.</summary>
 public sealed class PeersTests
 {
     [Fact]
@@ -15,26 +15,23 @@ public sealed class PeersTests
 
     [Theory]
     [InlineData("peers", 1)]
-    [InlineData("peers,peers-growth", 1)]
-    [InlineData("peers,durable", 5)]
+    [InlineData("peers,vectors-compare", 1)]
+    [InlineData("peers,cold", 5)]
     public void The_peers_defaults_apply_only_if_no_other_scenario_is_selected(string only, int rounds) =>
         Assert.Equal(rounds, Schedule.For(BenchCommand.Choose(only, out _)).Rounds);
 
     [Theory]
-    [InlineData("dynamo,redis", null, null, "--stores is 'dynamo,redis'; it must be one or more of dynamo, tls,")]
-    [InlineData(null, ",", null, "--rows is ''")]
-    [InlineData("tls", "insert", null, "only in the row mixed")]
-    [InlineData(null, null, 99, "--keys must be")]
-    public void Invalid_options_are_rejected(string? stores, string? rows, int? keys, string error) =>
-        Assert.Contains(error, PeersOptions.Parse(stores, rows, keys).Validate(), StringComparison.Ordinal);
-
-    [Fact]
-    public void Options_select_stores_and_default_to_all_rows()
+    [InlineData("--stores dynamo,etcd", null)]
+    [InlineData("", null)]
+    [InlineData(
+        "--stores dynamo,redis",
+        "--stores is 'dynamo,redis'; it must be one or more of dynamo, etcd, mongodb, valkey.")]
+    [InlineData("--stores ,", "--stores is ','; it must be one or more of dynamo, etcd, mongodb, valkey.")]
+    public void Only_known_stores_can_be_selected(string line, string? error)
     {
-        var options = PeersOptions.Parse("dynamo, etcd", null, null);
-        Assert.Null(options.Validate());
-        Assert.Equal(["dynamo", "etcd"], options.Stores);
-        Assert.Equal(PeersOptions.AllRows, options.Rows);
+        var command = new BenchCommand();
+        var stores = (ListOption)command.Options.Single(static option => option.Name == "--stores");
+        Assert.Equal(error, stores.Check(command.Parse(line)));
     }
 
     [Fact]
@@ -52,50 +49,28 @@ public sealed class PeersTests
         Assert.Null(BlockDevice.Of(directory));
 
     [Fact]
-    public void The_table_shows_the_median_of_each_store_and_the_verdict_of_each_target()
+    public void The_report_shows_the_median_of_each_store_and_the_verdict_of_each_goal()
     {
-        Sample[] samples =
-        [
-            Mixed("dynamo", 5000, 30), Mixed("tls", 4000, 40), Mixed("beside1", 5000, 80), Mixed("etcd", 2000, 20),
-            Rate("puts", "dynamo", 900).With((Sample.NodesMicroseconds, 310)), Rate("puts", "valkey", 1000),
-            Rate("gets", "dynamo", 2000), Rate("gets-r1", "dynamo", 8000), Rate("gets", "valkey", 10_000),
-            Written("insert", 3), Written("insert", 30), Written("insert", 4),
-            Written("single", 17).With((WriteMeter.DeferredKilobytesPerPut, 5)),
-        ];
-        var report = BenchReport.Of([samples], PeersTable.Comparisons(1), PeersTable.Limits, []);
+        Sample[] samples = [Mixed("dynamo", 5000, 30), Mixed("beside1", 4000, 60), Mixed("etcd", 2000, 20)];
+
+        var report = BenchReport.Of([samples], PeersScenario.Comparisons(1), [], []);
 
         Assert.Equal(
             [
+                "peers mixed dynamo 5000 5000 5000 30.00",
+                "peers mixed beside1 4000 4000 4000 60.00",
+                "peers mixed etcd 2000 2000 2000 20.00",
                 "",
-                "Medians of all turns dynamo tls etcd valkey beside1 Target",
-                "Half reads, half writes (ops/s) 5000 4000 2000 5000 ratio to etcd >= 2.5: met; "
-                    + "ratio to valkey >= 1: not measured",
-                "p99 (ms) 30.0 40.0 20.0 80.0 ratio to etcd < 1: missed",
-                "Overwrites (ops/s) 900 1000 ratio to valkey >= 1: missed",
-                "server CPU per request (us) 310",
-                "Reads, with R=2 (ops/s) 2000 10000",
-                "Reads, with R=1 (ops/s) 8000 ratio to valkey >= 0.8: met",
-                "KB per replica for an insert 4.0 below 8: met",
-                "KB per replica for an overwrite below 8: not measured",
-                "The same with a single writer 17.0 below 16: missed",
-                "of which after the load 5.0",
-                "Reads of 1 MB, 8 in flight (ops/s) ratio to mongodb >= 1: not measured",
-                "Mixed ops/s of tls, relative to this column 0.80 0.80 0.85 of beside1: missed",
-                "beside1: old.dll",
+                "peers mixed dynamo / peers mixed etcd, ops_per_second: 2.50 (min 2.50, max 2.50); >= 2.5: met",
+                "peers mixed dynamo / peers mixed etcd, p99_ms: 1.50 (min 1.50, max 1.50); < 1: missed",
+                "peers mixed dynamo / peers mixed beside1, ops_per_second: 1.25 (min 1.25, max 1.25)",
+                "peers mixed dynamo / peers mixed beside1, p99_ms: 0.50 (min 0.50, max 0.50)",
             ],
-            PeersTable.Describe(report, ["old.dll"])
+            report.Describe().Skip(3)
                 .Select(static line => string.Join(' ', line.Split(' ', StringSplitOptions.RemoveEmptyEntries))));
 
-        static Sample Mixed(string store, double ops, double p99) =>
-            new(PeersScenario.SampleName("mixed", store), (Sample.OpsPerSecond, ops), (Sample.AllP99, p99));
-
-        static Sample Written(string row, double kilobytes) =>
-            new(PeersScenario.SampleName(row, "dynamo"), (WriteMeter.KilobytesPerPut, kilobytes));
+        static Sample Mixed(string store, double ops, double p99) => Rate("mixed", store, ops).With((Sample.P99, p99));
     }
-
-    [Fact]
-    public void A_report_of_other_scenarios_has_no_table() => Assert.Empty(
-        PeersTable.Describe(BenchReport.Of([[new Sample("durable 64", (Sample.OpsPerSecond, 1))]], [], [], []), []));
 
     [Fact]
     public void The_chart_has_a_bar_for_each_measured_median_and_a_scale_for_each_workload()
@@ -103,7 +78,7 @@ public sealed class PeersTests
         Sample[] samples =
         [
             Rate("mixed", "dynamo", 1), Rate("mixed", "dynamo", 5000), Rate("mixed", "dynamo", 9000),
-            Rate("mixed", "etcd", 2500), Rate("mixed", "tls", 4000),
+            Rate("mixed", "etcd", 2500), Rate("mixed", "beside1", 4000),
             Rate("gets", "dynamo", 10_000), Rate("gets-r1", "dynamo", 20_000), Rate("gets", "valkey", 40_000),
         ];
 
@@ -125,14 +100,13 @@ public sealed class PeersTests
         Assert.Null(PeersChart.Draw(BenchReport.Of([[Rate("reads", "dynamo", 1)]], [], [], [])));
 
     [Theory]
-    [InlineData("peers.svg", "peers", null, null)]
-    [InlineData("peers.svg", "durable", null, "--chart requires --only peers, with one of the rows mixed, puts, gets.")]
-    [InlineData("peers.svg", "peers", "insert", "--chart requires --only peers, with one of the rows mixed, puts, gets.")]
-    [InlineData("absent/a.svg", "peers", null, "--chart is 'absent/a.svg'; it must be a file in an existing directory.")]
+    [InlineData("peers.svg", "peers", null)]
+    [InlineData("peers.svg", "cold", "--chart requires --only peers.")]
+    [InlineData("absent/a.svg", "peers", "--chart is 'absent/a.svg'; it must be a file in an existing directory.")]
     public void A_chart_that_cannot_be_written_is_rejected_before_the_run(
-        string file, string only, string? rows, string? error) => Assert.Equal(
-        error, BenchCommand.CheckChart(file, BenchCommand.Choose(only, out _), PeersOptions.Parse(null, rows, null)));
+        string file, string only, string? error) => Assert.Equal(
+        error, BenchCommand.CheckChart(file, BenchCommand.Choose(only, out _)));
 
     private static Sample Rate(string row, string store, double ops) =>
-        new(PeersScenario.SampleName(row, store), (Sample.OpsPerSecond, ops));
+        new(PeersNames.SampleName(row, store), (Sample.OpsPerSecond, ops));
 }

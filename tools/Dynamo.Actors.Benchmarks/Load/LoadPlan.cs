@@ -1,4 +1,3 @@
-using System.Globalization;
 using Dynamo.Cli.Bench;
 
 namespace Dynamo.Actors.Benchmarks.Load;
@@ -8,7 +7,7 @@ internal sealed record LoadPlan
 {
     public const string Usage = """
         [--mix a|b|c|f|get|put] [--in-flight 64 | --rate PER_SECOND] [--seconds 10] [--warm-up 3] [--key-choice uniform|zipfian|latest]
-        [--keys 10000] [--value-bytes 100] [--no-load true] [--apart FROM:TO] [--seed 1]
+        [--keys 10000] [--value-bytes 100] [--no-load true] [--seed 1]
         """;
 
     /// <summary>The proportions of the operation types.</summary>
@@ -38,14 +37,6 @@ internal sealed record LoadPlan
     /// <summary>Whether every key is written once before the load starts.</summary>
     public required bool Loads { get; init; }
 
-    /// <summary>The time limit for preloading, which is disk-bound on a durable store.</summary>
-    public TimeSpan PreloadTimeout => TimeSpan.FromMinutes(10) + TimeSpan.FromMilliseconds(2 * Keys);
-
-    /// <summary>
-    /// An interval, relative to the start of the measurement, whose operations are reported separately.
-    /// </summary>
-    public (TimeSpan From, TimeSpan To)? Apart { get; init; }
-
     /// <summary>The random seed for operations.</summary>
     public required int Seed { get; init; }
 
@@ -65,24 +56,10 @@ internal sealed record LoadPlan
             Length = TimeSpan.FromSeconds(InRange("--seconds", 10, 1, 86_400)),
             WarmUp = TimeSpan.FromSeconds(InRange("--warm-up", 3, 0, 3600)),
             Loads = arguments.Text("--no-load", "false") != "true",
-            Apart = arguments.Has("--apart") ? Span(arguments.Text("--apart")) : null,
             Seed = (int)InRange("--seed", 1, 0, int.MaxValue),
         };
 
         long InRange(string name, long defaultValue, long least, long most) => arguments.Number(name, defaultValue) is var n && n >= least && n <= most
             ? n : throw new UsageException($"{name} is {n}; it must be {least} to {most}.");
-    }
-
-    private static (TimeSpan From, TimeSpan To) Span(string text)
-    {
-        if (text.Split(':') is [var from, var to] && Seconds(from, out var a) && Seconds(to, out var b) && a < b) return (a, b);
-        throw new UsageException($"--apart is '{text}'; it must be seconds FROM:TO.");
-
-        static bool Seconds(string part, out TimeSpan span)
-        {
-            var isNumber = double.TryParse(part, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var seconds);
-            span = TimeSpan.FromSeconds(isNumber ? seconds : 0);
-            return isNumber;
-        }
     }
 }

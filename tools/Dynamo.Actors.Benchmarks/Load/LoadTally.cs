@@ -22,8 +22,8 @@ internal sealed class LoadTally
         _lastSuccess = now;
     }
 
-    /// <summary>Records failed operations.</summary>
-    public void Fail(string error, long count = 1) => _errors[error] = _errors.GetValueOrDefault(error) + count;
+    /// <summary>Records a failed operation.</summary>
+    public void Fail(string error) => _errors[error] = _errors.GetValueOrDefault(error) + 1;
 
     /// <summary>Summarizes the tally for an interval of the given length.</summary>
     public LoadCounts Over(TimeSpan time)

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Dynamo.Testing.Load;
 
 namespace Dynamo.Actors.Benchmarks.Load;
@@ -14,8 +13,4 @@ internal static class Session
             Console.WriteLine((await load(new Arguments(line.Split(' ')))).ToJson());
         return 0;
     }
-
-    /// <summary>Prints metrics for which the report of the current load has no field.</summary>
-    public static void PrintFigures(Dictionary<string, double> figures) =>
-        Console.WriteLine($"figures {JsonSerializer.Serialize(figures)}");
 }

@@ -5,9 +5,9 @@ namespace Dynamo.Actors.Benchmarks.Peers;
 
 /// <summary>A bucket without siblings, accessed through <see cref="DynamoClient"/>.</summary>
 /// <remarks>It uses the default quorums, unless a load sets <c>--r</c>.</remarks>
-internal sealed class DynamoDriver(string[] contacts, string bucket, DynamoClientTls? tls) : IStoreDriver
+internal sealed class DynamoDriver(string[] contacts, string bucket) : IStoreDriver
 {
-    private readonly ConnectedClient _connected = new(contacts, tls);
+    private readonly ConnectedClient _connected = new(new DynamoClientOptions { Contacts = contacts });
     private GetOptions? _getOptions;
 
     public Task Prepare(Arguments options)

@@ -1,21 +1,18 @@
 namespace Dynamo.Actors.Benchmarks.Peers;
 
-/// <summary>The keys that hold values of one size. Their sort order is unrelated to their insertion order.</summary>
-internal sealed class KeySpace(int valueBytes)
+/// <summary>Numbered keys. Their sort order is unrelated to their insertion order.</summary>
+internal sealed class KeySpace
 {
     private long _count;
 
     /// <summary>Returns a key that has not been returned before.</summary>
     public string Add() => NameOf(Interlocked.Increment(ref _count) - 1);
 
-    /// <summary>Returns a random key among the first <paramref name="count"/>.</summary>
-    public string Choose(long count) => NameOf(Random.Shared.NextInt64(count));
-
     // Multiplication by an odd number and the XOR shift are both bijective, so keys never collide.
-    private string NameOf(long index)
+    public static string NameOf(long index)
     {
         var hash = unchecked((ulong)index * 0x9E3779B97F4A7C15);
         hash = unchecked((hash ^ (hash >> 32)) * 0xD6E8FEB86659FD93);
-        return $"{valueBytes}-{hash:x16}";
+        return $"{hash:x16}";
     }
 }

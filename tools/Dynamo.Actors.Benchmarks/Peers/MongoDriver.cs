@@ -1,3 +1,4 @@
+using Dynamo.Actors.Benchmarks.Load;
 using MongoDB.Bson;
 using MongoDB.Driver;
 

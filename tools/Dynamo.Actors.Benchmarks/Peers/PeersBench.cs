@@ -1,6 +1,5 @@
 using Dynamo.Actors.Benchmarks.Load;
 using Dynamo.Cli.Bench;
-using Dynamo.Client;
 using Dynamo.Testing.Load;
 
 namespace Dynamo.Actors.Benchmarks.Peers;
@@ -9,7 +8,7 @@ namespace Dynamo.Actors.Benchmarks.Peers;
 internal sealed class PeersBench(IStoreDriver store) : IAsyncDisposable
 {
     public const string Usage = """
-        peers (--contacts HOST:PORT,... --bucket NAME [--authority CA_FILE] | --etcd URL,...
+        peers (--contacts HOST:PORT,... --bucket NAME | --etcd URL,...
                 | --mongodb HOST:PORT,... --replica-set NAME | --valkey HOST:PORT); its loads take
                 [--count N: stop after N operations] [--insert true: put new keys] [--retry true: repeat failed puts]
                 [--checkpoint true: force one afterwards] [--trickle true: then put once a second] [--to leader|all]
@@ -17,7 +16,7 @@ internal sealed class PeersBench(IStoreDriver store) : IAsyncDisposable
         """;
 
     private static readonly TimeSpan TrickleInterval = TimeSpan.FromSeconds(1);
-    private readonly Dictionary<int, KeySpace> _keysBySize = [];
+    private readonly KeySpace _keys = new();
     private PeriodicTimer? _trickleTimer;
     private Task _trickle = Task.CompletedTask;
 
@@ -36,9 +35,7 @@ internal sealed class PeersBench(IStoreDriver store) : IAsyncDisposable
         if (arguments.Has("--valkey")) return new ValkeyDriver(arguments.Text("--valkey"));
         if (arguments.Has("--mongodb"))
             return await MongoDriver.Initiate(arguments.List("--mongodb"), arguments.Text("--replica-set"));
-        var authority = arguments.Text("--authority", "");
-        var tls = authority.Length > 0 ? new DynamoClientTls { Authority = authority } : null;
-        return new DynamoDriver(arguments.List("--contacts"), arguments.Text("--bucket"), tls);
+        return new DynamoDriver(arguments.List("--contacts"), arguments.Text("--bucket"));
     }
 
     // Every value is different, so that no store can compress its pages or skip an unchanged document.
@@ -54,29 +51,28 @@ internal sealed class PeersBench(IStoreDriver store) : IAsyncDisposable
         await StopTrickle();
         await store.Prepare(options);
         var plan = LoadPlan.Read(options);
-        _keysBySize.TryAdd(plan.ValueBytes, new KeySpace(plan.ValueBytes));
-        var (keys, inserts, retries) = (_keysBySize[plan.ValueBytes], IsSet("--insert"), IsSet("--retry"));
-        var load = new TaskLoad(plan, "peers");
-        await load.RunWorkers(
-            options.Number("--count", long.MaxValue),
-            (step, worker) => step == BenchOperation.Get ? Get(worker) : Put(worker));
+        var (inserts, retries) = (IsSet("--insert"), IsSet("--retry"));
+        var report = await new LoadGenerator(plan, Send).Run("peers", options.Number("--count", long.MaxValue));
         if (IsSet("--checkpoint")) await store.Checkpoint();
         if (IsSet("--trickle")) _trickle = Trickle(_trickleTimer = new PeriodicTimer(TrickleInterval));
-        var report = load.Report();
-        Session.PrintFigures(new() { ["puts"] = report.Measured.Puts?.Count ?? 0 });
         return report;
 
         bool IsSet(string option) => options.Text(option, "false") == "true";
 
-        Task Put(int worker)
+        async Task<string?> Send(BenchOperation step, long key, int worker)
         {
-            var (key, value) = (inserts ? keys.Add() : keys.Choose(plan.Keys), RandomValue(plan.ValueBytes));
+            await (step == BenchOperation.Get ? Get(worker, KeySpace.NameOf(key)) : Put(worker, key));
+            return null;
+        }
+
+        Task Put(int worker, long chosen)
+        {
+            var (key, value) = (inserts ? _keys.Add() : KeySpace.NameOf(chosen), RandomValue(plan.ValueBytes));
             return retries ? Retry.Run(() => store.Put(worker, key, value)) : store.Put(worker, key, value);
         }
 
-        async Task Get(int worker)
+        async Task Get(int worker, string key)
         {
-            var key = keys.Choose(plan.Keys);
             if (await store.Get(worker, key) is var length && length != plan.ValueBytes)
                 throw new InvalidDataException($"Key {key} has {length} bytes instead of {plan.ValueBytes}.");
         }

@@ -19,8 +19,7 @@ internal sealed record BenchReport(
 
     private static readonly (string Figure, string Head)[] Columns =
     [
-        (Sample.GetMean, "get mean"), ("get_p50_ms", "p50"), ("get_p99_ms", "p99"), (Sample.GetP999, "p99.9"),
-        (Sample.PutMean, "put mean"), ("put_p50_ms", "p50"), ("put_p99_ms", "p99"), (Sample.PutP999, "p99.9"),
+        (Sample.P50, "p50"), (Sample.P99, "p99"), (Sample.P999, "p99.9"),
         (Sample.ClientMicroseconds, "client us"), (Sample.NodesMicroseconds, "nodes us"),
     ];
 
@@ -52,12 +51,12 @@ internal sealed record BenchReport(
     {
         yield return "";
         yield return $"{Rounds.Count} rounds; medians, latencies in ms; {Machine}";
-        yield return $"{"",-30}{"ops/s",9}{"min",9}{"max",9}{string.Concat(Columns.Select(static c => $"{c.Head,10}"))}";
+        yield return $"{"",-40}{"ops/s",9}{"min",9}{"max",9}{string.Concat(Columns.Select(static c => $"{c.Head,10}"))}";
         foreach (var (name, figures) in Summary.Where(static s => s.Value.ContainsKey(Sample.OpsPerSecond)))
         {
             var ops = figures[Sample.OpsPerSecond];
             var rest = Columns.Select(c => figures.TryGetValue(c.Figure, out var f) ? Text($"{f.Median,10:0.00}") : $"{"",10}");
-            yield return Text($"{name,-30}{ops.Median,9:0}{ops.Min,9:0}{ops.Max,9:0}") + string.Concat(rest);
+            yield return Text($"{name,-40}{ops.Median,9:0}{ops.Min,9:0}{ops.Max,9:0}") + string.Concat(rest);
         }
 
         foreach (var (name, figures) in Summary.Where(static s => !s.Value.ContainsKey(Sample.OpsPerSecond)))

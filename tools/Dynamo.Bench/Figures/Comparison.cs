@@ -26,8 +26,7 @@ internal sealed record Comparison(string Of, string To, string Figure, Goal? Goa
     public ComparisonReport? Report(IReadOnlyList<IReadOnlyList<Sample>> rounds)
     {
         if (Spread.Of(Ratios(rounds)) is not { } ratio) return null;
-        var (of, to) = (Spread.Of(Pairs(rounds).Select(static p => p.Of))!.Value, Spread.Of(Pairs(rounds).Select(static p => p.To))!.Value);
-        return new ComparisonReport(Of, To, Figure, ratio, Goal?.Description, Goal?.IsMet(ratio.Median, of.Median, to.Median));
+        return new ComparisonReport(Of, To, Figure, ratio, Goal?.Description, Goal?.IsMet(ratio.Median));
     }
 
     private IEnumerable<(double Of, double To)> Pairs(IEnumerable<IReadOnlyList<Sample>> rounds)
@@ -43,24 +42,17 @@ internal sealed record Comparison(string Of, string To, string Figure, Goal? Goa
 
 /// <summary>The target of a comparison.</summary>
 /// <param name="Description">The goal in words.</param>
-/// <param name="IsMet">Whether the median ratio and the two medians meet it.</param>
-internal sealed record Goal(string Description, Func<double, double, double, bool> IsMet)
+/// <param name="IsMet">Whether a median ratio meets it.</param>
+internal sealed record Goal(string Description, Func<double, bool> IsMet)
 {
     /// <summary>Requires a minimum ratio.</summary>
-    public static Goal AtLeast(double least) => new(FormattableString.Invariant($">= {least}"), (ratio, _, _) => ratio >= least);
+    public static Goal AtLeast(double least) => new(FormattableString.Invariant($">= {least}"), ratio => ratio >= least);
 
     /// <summary>Requires a maximum ratio.</summary>
-    public static Goal AtMost(double most) => new(FormattableString.Invariant($"<= {most}"), (ratio, _, _) => ratio <= most);
-
-    /// <summary>Limits the absolute increase over the baseline.</summary>
-    public static Goal AtMostMore(double more) => new(FormattableString.Invariant($"at most {more} more"), (_, of, to) => of - to <= more);
+    public static Goal AtMost(double most) => new(FormattableString.Invariant($"<= {most}"), ratio => ratio <= most);
 
     /// <summary>Requires a value below the baseline.</summary>
-    public static readonly Goal Lower = new("< 1", static (ratio, _, _) => ratio < 1);
-
-    /// <summary>Allows an increase of 10% or one millisecond over the baseline.</summary>
-    public static readonly Goal SmallIncrease = new(
-        "raised by at most max(10 %, 1 ms)", static (_, of, to) => of - to <= Math.Max(to / 10, 1));
+    public static readonly Goal Lower = new("< 1", static ratio => ratio < 1);
 }
 
 /// <summary>The result of a comparison.</summary>

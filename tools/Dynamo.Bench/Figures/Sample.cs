@@ -9,10 +9,9 @@ namespace Dynamo.Bench.Figures;
 internal sealed record Sample(string Name, IReadOnlyDictionary<string, double> Figures, IReadOnlyDictionary<string, long> Errors)
 {
     /// <summary>Metric names shared between scenarios and reports.</summary>
-    public const string OpsPerSecond = "ops_per_second", AllP50 = "all_p50_ms", AllP99 = "all_p99_ms", AllP999 = "all_p999_ms",
-        GetMean = "get_mean_ms", GetP50 = "get_p50_ms", GetP99 = "get_p99_ms", GetP999 = "get_p999_ms",
-        PutMean = "put_mean_ms", PutP50 = "put_p50_ms", PutP99 = "put_p99_ms", PutP999 = "put_p999_ms", ClientMicroseconds = "client_cpu_us_per_op",
-        NodesMicroseconds = "nodes_cpu_us_per_op", Processors = "processors";
+    public const string OpsPerSecond = "ops_per_second", P50 = "p50_ms", P99 = "p99_ms", P999 = "p999_ms",
+        ClientMicroseconds = "client_cpu_us_per_op", NodesMicroseconds = "nodes_cpu_us_per_op",
+        Processors = "processors";
 
     private static readonly SortedDictionary<string, long> NoErrors = [];
 
@@ -36,16 +35,16 @@ internal sealed record Sample(string Name, IReadOnlyDictionary<string, double> F
     }
 
     /// <summary>Creates a sample from the operation counts and latencies of one interval.</summary>
-    public static Sample Of(string name, LoadCounts counts)
+    private static Sample Of(string name, LoadCounts counts)
     {
         List<(string, double)> figures = [(OpsPerSecond, counts.OpsPerSecond)];
-        foreach (var (kind, took) in (ReadOnlySpan<(string, LoadLatencies?)>)[("all", counts.All), ("get", counts.Gets), ("put", counts.Puts)])
+        foreach (var (kind, took) in (ReadOnlySpan<(string, LoadLatencies?)>)[("", counts.All), ("get_", counts.Gets), ("put_", counts.Puts)])
         {
             if (took is null) continue;
             figures.AddRange(
             [
-                ($"{kind}_mean_ms", took.MeanMs), ($"{kind}_p50_ms", took.P50Ms), ($"{kind}_p90_ms", took.P90Ms), ($"{kind}_p99_ms", took.P99Ms),
-                ($"{kind}_p999_ms", took.P999Ms), ($"{kind}_max_ms", took.MaxMs),
+                ($"{kind}mean_ms", took.MeanMs), ($"{kind}p50_ms", took.P50Ms), ($"{kind}p90_ms", took.P90Ms), ($"{kind}p99_ms", took.P99Ms),
+                ($"{kind}p999_ms", took.P999Ms), ($"{kind}max_ms", took.MaxMs),
             ]);
         }
 
@@ -55,8 +54,7 @@ internal sealed record Sample(string Name, IReadOnlyDictionary<string, double> F
     /// <summary>Formats the sample as a progress line, followed by one line for each kind of error.</summary>
     public override string ToString() => string.Join(", ", (string[])
     [
-        Name, .. Figures.Where(static f => !f.Key.StartsWith("all_", StringComparison.Ordinal) || f.Key == AllP999)
-            .Select(static f => FormattableString.Invariant($"{f.Key} {f.Value:0.###}")),
+        Name, .. Figures.Select(static f => FormattableString.Invariant($"{f.Key} {f.Value:0.###}")),
     ]) + string.Concat(Errors.Select(static e => $"\n    {e.Value} {e.Key}"));
 
     /// <summary>Returns a copy with additional metrics.</summary>

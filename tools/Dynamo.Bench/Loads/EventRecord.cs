@@ -26,7 +26,6 @@ internal readonly record struct RequestOutcome(
 /// <summary>The requests that were scheduled during one event. Thread-safe.</summary>
 internal sealed class EventRecord
 {
-    public const string P999 = "p999_ms";
     private readonly ConcurrentQueue<RequestOutcome> _outcomes = new();
     private readonly ConcurrentQueue<(DateTime At, string Text)> _notes = new();
     private int _inFlight;
@@ -59,8 +58,8 @@ internal sealed class EventRecord
         var errors = new SortedDictionary<string, long>(StringComparer.Ordinal);
         foreach (var (error, count) in Errors(_outcomes.Where(static o => !o.HitKilledNode))) errors[error] = count;
         var sample = new Sample(
-            name, ("requests", Count), ("failed", errors.Values.Sum()), ("p50_ms", Permille(500)),
-            ("p99_ms", Permille(990)), (P999, Permille(999)), ("max_ms", Permille(1000)),
+            name, ("requests", Count), ("failed", errors.Values.Sum()), (Sample.P50, Permille(500)),
+            (Sample.P99, Permille(990)), (Sample.P999, Permille(999)), ("max_ms", Permille(1000)),
             ("client_max_lag_ms", _outcomes.DefaultIfEmpty().Max(static o => o.Lag.TotalMilliseconds)));
         var atKilledNode = _outcomes.Count(static o => o.HitKilledNode);
         if (atKilledNode > 0) sample = sample.With(("failed_at_killed_node", atKilledNode));

@@ -62,6 +62,9 @@ internal sealed class TableWorkload(bool hasStream) : HttpWorkload
 
     private const string GroupAttribute = """,{"AttributeName":"group","AttributeType":"S"}""";
 
+    private const string SortKey = """,{"AttributeName":"sk","KeyType":"RANGE"}""";
+    private const string SortAttribute = """,{"AttributeName":"sk","AttributeType":"N"}""";
+
     private const string Index = """
         "GlobalSecondaryIndexes":[{"IndexName":"by-group","Projection":{"ProjectionType":"ALL"},
           "KeySchema":[{"AttributeName":"group","KeyType":"HASH"}]}],
@@ -79,13 +82,20 @@ internal sealed class TableWorkload(bool hasStream) : HttpWorkload
     /// <summary>Whether the table has TTL and a global index, and with a stream also recovery.</summary>
     public bool HasFeatures { get; init; }
 
+    /// <summary>The number of items with the same partition key. If it exceeds one, the table has a sort key.</summary>
+    public int ItemsPerKey { get; init; } = 1;
+
+    private bool IsSorted => ItemsPerKey > 1;
+
     /// <summary>Creates the table, turns its features on, and writes a number of items.</summary>
     public async Task Create(HttpCalls calls, int items = 0)
     {
         await Change("CreateTable", $$"""
             "BillingMode":"PAY_PER_REQUEST", {{(hasStream ? Stream : "")}}
-            "KeySchema":[{"AttributeName":"pk","KeyType":"HASH"}], {{(HasFeatures ? Index : "")}}
-            "AttributeDefinitions":[{"AttributeName":"pk","AttributeType":"S"} {{(HasFeatures ? GroupAttribute : "")}}]
+            "KeySchema":[{"AttributeName":"pk","KeyType":"HASH"} {{(IsSorted ? SortKey : "")}}],
+            {{(HasFeatures ? Index : "")}}
+            "AttributeDefinitions":[{"AttributeName":"pk","AttributeType":"S"}
+              {{(IsSorted ? SortAttribute : "")}} {{(HasFeatures ? GroupAttribute : "")}}]
             """);
         if (HasFeatures)
             await Change("UpdateTimeToLive", "'TimeToLiveSpecification':{'Enabled':true,'AttributeName':'expires'}");
@@ -106,15 +116,15 @@ internal sealed class TableWorkload(bool hasStream) : HttpWorkload
     public HttpRequestMessage Scan(Uri node) =>
         Call(node, "Scan", $$"""{"TableName":"{{Name}}","TotalSegments":8,"Segment":{{Random.Shared.Next(8)}} }""");
 
-    /// <summary>Returns a Query for an item, or for the first ten items with its index key.</summary>
+    /// <summary>Returns a Query for the first ten items with an item's partition key or index key.</summary>
     public HttpRequestMessage Query(Uri node, int item, bool usesIndex) => Call(node, "Query", $$"""
         { "TableName":"{{Name}}", {{(usesIndex ? "\"IndexName\":\"by-group\"," : "")}} "Limit":10,
           "KeyConditionExpression":"#k = :v", "ExpressionAttributeNames":{"#k":"{{(usesIndex ? "group" : "pk")}}"},
-          "ExpressionAttributeValues":{":v":{"S":"{{(usesIndex ? $"g{item % 1000}" : $"k{item}")}}"} } }
+          "ExpressionAttributeValues":{":v":{"S":"{{(usesIndex ? $"g{item % 1000}" : $"k{item / ItemsPerKey}")}}"} } }
         """);
 
     public override HttpRequestMessage Get(Uri node, int item) =>
-        Call(node, "GetItem", $$"""{"TableName":"{{Name}}","ConsistentRead":true,"Key":{"pk":{"S":"k{{item}}"} } }""");
+        Call(node, "GetItem", $$"""{"TableName":"{{Name}}","ConsistentRead":true,"Key":{ {{KeyOf(item)}} } }""");
 
     public override HttpRequestMessage Put(Uri node, int item) =>
         Call(node, "PutItem", $$"""{"TableName":"{{Name}}",{{Item(item)}} }""");
@@ -125,12 +135,15 @@ internal sealed class TableWorkload(bool hasStream) : HttpWorkload
         return Call(node, "BatchWriteItem", $$"""{"RequestItems":{"{{Name}}":[{{puts}}]} }""");
     }
 
+    private string KeyOf(int item) => $$""" "pk":{"S":"k{{item / ItemsPerKey}}"}"""
+        + (IsSorted ? $$""","sk":{"N":"{{item % ItemsPerKey}}"}""" : "");
+
     private string Item(int item)
     {
         var sent = hasStream ? $$""" "{{Sent}}":{"N":"{{Stopwatch.GetTimestamp()}}"},""" : "";
         var expires = DateTimeOffset.UtcNow.AddDays(1).ToUnixTimeSeconds();
         var indexed = HasFeatures ? $$""" "group":{"S":"g{{item % 1000}}"},"expires":{"N":"{{expires}}"},""" : "";
-        return $$""" "Item":{"pk":{"S":"k{{item}}"},{{sent}}{{indexed}}"payload":{"S":"{{Value()}}"} }""";
+        return $$""" "Item":{ {{KeyOf(item)}},{{sent}}{{indexed}}"payload":{"S":"{{Value()}}"} }""";
     }
 }
 

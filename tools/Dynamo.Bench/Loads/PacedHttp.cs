@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Dynamo.Bench.Figures;
 
 namespace Dynamo.Bench.Loads;
@@ -7,15 +6,10 @@ namespace Dynamo.Bench.Loads;
 /// <param name="http">The connections.</param>
 /// <param name="urls">The nodes.</param>
 /// <param name="query">Parameters of every request, such as <c>?r=1</c>.</param>
-internal sealed class PacedHttp(HttpCalls http, IReadOnlyList<string> urls, string query = "")
+internal sealed class PacedHttp(HttpCalls http, IReadOnlyList<string> urls, string query)
 {
-    private const int AtOnce = 64;
     private readonly string _prefix = Guid.NewGuid().ToString("N");
-    private readonly ConcurrentQueue<string> _written = new();
     private int _last;
-
-    /// <summary>Keys whose puts were acknowledged.</summary>
-    public IReadOnlyCollection<string> Written => _written;
 
     /// <summary>Runs the load for the given time.</summary>
     public async Task<Sample> Run(string name, int perSecond, TimeSpan length, CancellationToken cancel)
@@ -27,25 +21,11 @@ internal sealed class PacedHttp(HttpCalls http, IReadOnlyList<string> urls, stri
             var address = Address(urls[_last % urls.Count], key) + query;
             var put = new HttpRequestMessage(HttpMethod.Put, address) { Content = new StringContent($"{_last}") };
             if (!await puts.Add(RequestOutcome.Of(() => http.Send(put)))) return;
-            _written.Enqueue(key);
             await gets.Add(RequestOutcome.Of(() => http.Send(new(HttpMethod.Get, address))));
         });
         var errors = gets.ToSample(name).Errors.Concat(puts.ToSample(name).Errors)
             .AggregateBy(static error => error.Key, 0L, static (sum, error) => sum + error.Value);
         return new Sample(name, [.. Figures("get", gets), .. Figures("put", puts)]) { Errors = errors.ToDictionary() };
-    }
-
-    /// <summary>Counts the acknowledged keys that a node does not return.</summary>
-    public async Task<int> Lost(HttpCalls client, string url)
-    {
-        var (keys, lost) = (_written.ToArray(), 0);
-        await client.ForEach(keys.Length, AtOnce, async i =>
-        {
-            if (await client.Send(new(HttpMethod.Get, Address(url, keys[i]))) is not { } error) return;
-            if (!error.StartsWith("404", StringComparison.Ordinal)) throw new BenchException(error);
-            Interlocked.Increment(ref lost);
-        });
-        return lost;
     }
 
     private static string Address(string url, string key) => $"{url}/buckets/places/keys/{key}";

@@ -1,4 +1,3 @@
-using Dynamo.Bench.Figures;
 using Dynamo.Chaos.Beds;
 using Dynamo.Testing.Load;
 
@@ -18,60 +17,21 @@ internal interface ILoadTarget
 /// <summary>Runs a load generator in a child process.</summary>
 internal static class Load
 {
-    /// <summary>The time limit of a load, including preloading its keys.</summary>
-    public static readonly TimeSpan MaxWait = TimeSpan.FromHours(1);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromHours(1);
 
-    /// <summary>Runs a load, measures the servers' CPU time and checks that none of them crashed.</summary>
-    /// <param name="env">The run's settings.</param>
-    /// <param name="name">The sample's name.</param>
-    /// <param name="target">The servers under load.</param>
-    /// <param name="command">The load's command line.</param>
-    /// <param name="options">Extra options; defaults are added.</param>
-    /// <param name="cancel">Cancels the load.</param>
-    /// <param name="bed">The clients' network, or null for loopback.</param>
-    public static async Task<Sample> Measure(
-        BenchEnvironment env, string name, ILoadTarget target, string[] command, string[] options, CancellationToken cancel, Testbed? bed = null)
-    {
-        var before = TimeSpan.Zero;
-        var report = await Run(env, command, options, cancel, () =>
-        {
-            before = target.Processor;
-            return Task.CompletedTask;
-        }, bed);
-        var used = target.Processor - before;
-        target.CheckAlive();
-        return Sample.Of(name, report, used);
-    }
+    /// <summary>Returns the command line of a load through Dynamo.Client on a cluster.</summary>
+    public static string[] ClientOf(NodeFleet fleet) =>
+        ["client-bench", "--contacts", fleet.Contacts, "--http", fleet.UrlOf(0)];
 
-    /// <summary>Runs a load and returns its report.</summary>
-    /// <param name="env">The run's settings.</param>
-    /// <param name="command">The load's command line.</param>
-    /// <param name="options">Extra options; defaults are added.</param>
-    /// <param name="cancel">Cancels the load.</param>
-    /// <param name="onMeasuring">Called when the warm-up ends.</param>
-    /// <param name="bed">The clients' network, or null for loopback.</param>
-    /// <param name="log">The log's name, which must differ between concurrent loads.</param>
+    /// <summary>Runs one load for the run's measurement time in the clients' network, and returns its report.</summary>
     public static async Task<LoadReport> Run(
-        BenchEnvironment env, string[] command, string[] options, CancellationToken cancel, Func<Task>? onMeasuring = null, Testbed? bed = null,
-        string log = "load")
+        BenchEnvironment env, Testbed bed, string[] command, CancellationToken cancel)
     {
-        List<string> line = [env.Host, env.Programs.Load, .. command, .. options];
-        Usual("--seconds", env.Seconds);
-        Usual("--warm-up", env.WarmUp);
-        // At a fixed rate, idle thread pool threads would spin on the cores that the nodes need.
-        (string, string)? variable = line.Contains("--rate") ? ("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0") : null;
-        await using var process = ChildProcess.Start(log, env, bed?.Command(null, [.. line]) ?? [.. line], variable: variable);
-        if (onMeasuring is not null)
-        {
-            await process.Line(static output => output == "measuring", MaxWait, cancel);
-            await onMeasuring();
-        }
-
-        return LoadReport.Parse(await process.Line(static output => LoadReport.Parse(output) is not null, MaxWait, cancel))!;
-
-        void Usual(string option, int value)
-        {
-            if (!line.Contains(option)) line.AddRange([option, $"{value}"]);
-        }
+        // Idle thread pool threads would otherwise spin on the cores that the nodes need.
+        await using var process = ChildProcess.Start(
+            "load", env, bed.Command(null, [env.Host, env.Programs.Load, .. command, "--seconds", $"{env.Seconds}"]),
+            variable: ("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0"));
+        var report = await process.Line(static line => LoadReport.Parse(line) is not null, MaxWait, cancel);
+        return LoadReport.Parse(report)!;
     }
 }

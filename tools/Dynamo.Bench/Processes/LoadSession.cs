@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Dynamo.Bench.Figures;
 using Dynamo.Testing.Load;
 
@@ -8,7 +7,6 @@ namespace Dynamo.Bench.Processes;
 internal sealed class LoadSession(BenchEnvironment env, string name, ILoadTarget target, string[] command)
     : IAsyncDisposable
 {
-    private const string FiguresPrefix = "figures ";
     private static readonly TimeSpan MaxOverrun = TimeSpan.FromMinutes(3);
 
     // The load generator enforces its own limit for preloading, which grows with the number of keys.
@@ -50,14 +48,12 @@ internal sealed class LoadSession(BenchEnvironment env, string name, ILoadTarget
     public Task<Sample> Run(string sampleName, string options, int seconds, CancellationToken cancel) =>
         Run(sampleName, options, seconds, preloads: _loads == 0, cancel);
 
-    private static bool IsOverload(string error) => error is "Overloaded" or "OverloadedException";
-
     // On a slow machine, nodes shed load until their code has been compiled. The last attempt must be clean.
     private async Task Prepare(string options, int seconds, bool preloads, CancellationToken cancel)
     {
         const int MaxAttempts = 3;
         var sample = await Run(name, options, seconds, preloads, cancel);
-        for (var attempt = 1; attempt < MaxAttempts && sample.Errors.Keys.Any(IsOverload); attempt++)
+        for (var attempt = 1; attempt < MaxAttempts && sample.Errors.ContainsKey("Overloaded"); attempt++)
             sample = await Run(name, options, seconds, preloads, cancel);
         ThrowIfFailed(sample);
     }
@@ -75,20 +71,11 @@ internal sealed class LoadSession(BenchEnvironment env, string name, ILoadTarget
         var before = target.Processor;
         var noLoad = preloads ? "false" : "true";
         await _process.Send($"{options} --seconds {seconds} --warm-up 0 --seed {++_loads} --no-load {noLoad}");
-        Dictionary<string, double> figures = [];
-        LoadReport? report = null;
         var timeout = TimeSpan.FromSeconds(seconds) + (preloads ? MaxPreload : MaxOverrun);
-        while (report is null)
-        {
-            var line = await _process.Line(static _ => true, timeout, cancel);
-            if (line.StartsWith(FiguresPrefix, StringComparison.Ordinal))
-                figures = JsonSerializer.Deserialize<Dictionary<string, double>>(line[FiguresPrefix.Length..])!;
-            else report = LoadReport.Parse(line);
-        }
-
+        var line = await _process.Line(static output => LoadReport.Parse(output) is not null, timeout, cancel);
         await Task.Delay(SettleTime, cancel);
-        var sample = Sample.Of(sampleName, report, target.Processor - before);
+        var sample = Sample.Of(sampleName, LoadReport.Parse(line)!, target.Processor - before);
         target.CheckAlive();
-        return sample.With([.. figures.Select(static f => (f.Key, f.Value))]);
+        return sample;
     }
 }

@@ -37,14 +37,8 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
     /// <summary>The Akka.Remote addresses of the initial members, comma-separated.</summary>
     public string Contacts => string.Join(',', Enumerable.Range(0, _initialMembers).Select(RemoteOf));
 
-    /// <summary>The HTTP URLs of the initial members, comma-separated.</summary>
-    public string Urls => string.Join(',', Enumerable.Range(0, _initialMembers).Select(_bed.Url));
-
-    /// <summary>The DynamoDB endpoints of the initial members, comma-separated.</summary>
-    public string DynamoDbUrls => string.Join(',', Enumerable.Range(0, _initialMembers).Select(_bed.DynamoDbUrl));
-
     /// <summary>The DynamoDB endpoints of the initial members.</summary>
-    public Uri[] TableNodes => [.. DynamoDbUrls.Split(',').Select(static url => new Uri(url))];
+    public Uri[] TableNodes => [.. Enumerable.Range(0, _initialMembers).Select(node => new Uri(DynamoDbUrlOf(node)))];
 
     private IReadOnlyList<string> Launcher { get; init; } = [];
 
@@ -177,19 +171,6 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
         }
     }
 
-    /// <summary>Sums the statistics of the initial members. Returns null if one does not respond.</summary>
-    public async Task<FleetStats?> Stats(CancellationToken cancel)
-    {
-        List<JsonElement> answers = [];
-        for (var node = 0; node < _initialMembers; node++)
-        {
-            if (await Get(node, "/stats", cancel) is not { } answer) return null;
-            answers.Add(answer);
-        }
-
-        return FleetStats.Sum(answers);
-    }
-
     /// <summary>Returns whether the anti-entropy exchanges triggered by a start or a repair have finished.</summary>
     public async Task<bool> HasCompared(CancellationToken cancel)
     {
@@ -212,23 +193,10 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
             throw new BenchException($"POST {path} returned {(int)answer.StatusCode}: {(await answer.Content.ReadAsStringAsync(cancel)).Trim()}");
     }
 
-    /// <summary>Creates a bucket type with the given JSON properties.</summary>
-    /// <exception cref="BenchException">The node rejected the request.</exception>
-    public Task CreateBucketType(string type, string properties, CancellationToken cancel) => Configure(
-        HttpMethod.Post, "/admin/types/create", $$"""{"type":"{{type}}","props":{{properties}}}""", cancel);
-
     /// <summary>Sets the given JSON properties on a bucket.</summary>
     /// <exception cref="BenchException">The node rejected the request.</exception>
     public Task SetBucketProperties(string bucket, string properties, CancellationToken cancel) =>
         Configure(HttpMethod.Put, $"/buckets/{bucket}/props", $$"""{"props":{{properties}}}""", cancel);
-
-    /// <summary>Stops all nodes gracefully and returns the total size of their data in bytes.</summary>
-    public async Task<long> Stop()
-    {
-        foreach (var process in _processes.OfType<ChildProcess>()) await process.DisposeAsync();
-        Array.Clear(_processes);
-        return new DirectoryInfo(_folder).EnumerateFiles("*", SearchOption.AllDirectories).Sum(static file => file.Length);
-    }
 
     public async ValueTask DisposeAsync()
     {

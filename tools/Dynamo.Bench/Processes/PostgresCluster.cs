@@ -3,22 +3,19 @@ using Dynamo.Testing;
 
 namespace Dynamo.Bench.Processes;
 
-/// <summary>A PostgreSQL primary and a synchronous standby on 127.0.0.1, with default settings otherwise.</summary>
+/// <summary>A PostgreSQL server on 127.0.0.1.</summary>
 internal sealed class PostgresCluster : ServerGroup
 {
     private const string User = "bench";
-    private static readonly string[] Programs = ["postgres", "initdb", "pg_basebackup", "psql"];
+    private static readonly string[] Programs = ["postgres", "initdb", "psql"];
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(2);
 
     private readonly BenchEnvironment _env;
-    private readonly string[] _ports = [.. FreePorts.Next(2).Select(static port => $"{port}")];
+    private readonly string _port = $"{FreePorts.Next(1)[0]}";
 
     private PostgresCluster(BenchEnvironment env) => _env = env;
 
-    /// <summary>The primary's connection string for Npgsql.</summary>
-    public string ConnectionString => $"Host=127.0.0.1;Port={_ports[0]};Username={User};Database=postgres";
-
-    private string[] Primary => ["--host", "127.0.0.1", "--port", _ports[0], "--username", User];
+    private string[] Connection => ["--host", "127.0.0.1", "--port", _port, "--username", User];
 
     /// <summary>Returns the reason why PostgreSQL cannot be started, or null.</summary>
     public static string? SkipReason() => Programs.Concat(Environment.IsPrivilegedProcess ? ["setpriv"] : [])
@@ -26,31 +23,23 @@ internal sealed class PostgresCluster : ServerGroup
             ? $"{missing} is not on the PATH."
             : null;
 
-    /// <summary>Starts both servers, and waits until commits require the standby's flush.</summary>
-    public static Task<PostgresCluster> Start(BenchEnvironment env, CancellationToken cancel) =>
-        Start(env, ["synchronous_standby_names=*"], hasStandby: true, cancel);
-
-    /// <summary>Starts only the primary, with settings of the form <c>name=value</c>.</summary>
-    public static Task<PostgresCluster> StartAlone(BenchEnvironment env, string[] settings, CancellationToken cancel) =>
-        Start(env, settings, hasStandby: false, cancel);
-
     /// <summary>Runs a psql script without a time limit, and returns its unaligned output.</summary>
     public async Task<string> RunScript(IEnumerable<string> lines, CancellationToken cancel)
     {
         var script = Path.Combine(_env.Data, "script.sql");
         await File.WriteAllLinesAsync(script, lines, cancel);
         var (exitCode, text) = await Output(
-            ["psql", .. Primary, "-v", "ON_ERROR_STOP=1", "-XAtqf", script, "postgres"], cancel, isLong: true);
+            ["psql", .. Connection, "-v", "ON_ERROR_STOP=1", "-XAtqf", script, "postgres"], cancel, isLong: true);
         return exitCode == 0 ? text : throw new BenchException($"psql failed: {text}");
     }
 
-    private static async Task<PostgresCluster> Start(
-        BenchEnvironment env, string[] settings, bool hasStandby, CancellationToken cancel)
+    /// <summary>Starts the server, with settings of the form <c>name=value</c>.</summary>
+    public static async Task<PostgresCluster> Start(BenchEnvironment env, string[] settings, CancellationToken cancel)
     {
         var cluster = new PostgresCluster(env);
         try
         {
-            await cluster.StartServers(env.EmptyFolder(), settings, hasStandby, cancel);
+            await cluster.StartServer(env.EmptyFolder(), settings, cancel);
             return cluster;
         }
         catch
@@ -65,28 +54,16 @@ internal sealed class PostgresCluster : ServerGroup
         ? ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", .. command]
         : command;
 
-    private async Task StartServers(string folder, string[] settings, bool hasStandby, CancellationToken cancel)
+    private async Task StartServer(string folder, string[] settings, CancellationToken cancel)
     {
-        var (primary, standby) = (Path.Combine(folder, "primary"), Path.Combine(folder, "standby"));
+        var data = Path.Combine(folder, "postgres");
         if (Environment.IsPrivilegedProcess) await Execute(["chown", "65534:65534", folder], cancel);
-        await Execute(Unprivileged("initdb", "--no-sync", "--auth=trust", "--username", User, primary), cancel);
-        StartServer("primary", primary, _ports[0], [.. settings.Select(static setting => $"--{setting}")]);
-        await WhenTrue("SELECT true", cancel);
-        if (!hasStandby) return;
-        await Execute(
-            Unprivileged(["pg_basebackup", .. Primary, "--checkpoint=fast", "--write-recovery-conf", "-D", standby]),
-            cancel);
-        StartServer("standby", standby, _ports[1]);
-        await WhenTrue("SELECT sync_state = 'sync' FROM pg_stat_replication", cancel);
-    }
-
-    private void StartServer(string name, string data, string port, params string[] settings) =>
-        Add(name, _env, Unprivileged(["postgres", "-D", data, "-h", "127.0.0.1", "-p", port, "-k", "", .. settings]));
-
-    private async Task WhenTrue(string query, CancellationToken cancel)
-    {
+        await Execute(Unprivileged("initdb", "--no-sync", "--auth=trust", "--username", User, data), cancel);
+        var options = settings.Select(static setting => $"--{setting}");
+        string[] command = ["postgres", "-D", data, "-h", "127.0.0.1", "-p", _port, "-k", "", .. options];
+        Add("postgres", _env, Unprivileged(command));
         var end = DateTime.UtcNow + StartTimeout;
-        while (await Output(["psql", .. Primary, "-XAtc", query, "postgres"], cancel) is not (0, "t"))
+        while (await Output(["psql", .. Connection, "-XAtc", "SELECT true", "postgres"], cancel) is not (0, "t"))
         {
             CheckAlive();
             if (DateTime.UtcNow > end)

@@ -23,7 +23,7 @@ internal static class CapacityScenario
         ["dynamo.node.warm-up-timeout=0s", "dynamo.storage.row-cache=256KiB", "dynamo.storage.cache=128KiB"];
 
     public static Scenario Scenario { get; } =
-        new("capacity", false, $"a table on 3 and 12 nodes, with disks of {DiskRate} operations a second", Round)
+        new("capacity", $"a table on 3 and 12 nodes, with disks of {DiskRate} operations a second", Round)
         {
             SkipReason = SlowDisk.SkipReason,
 

@@ -24,8 +24,8 @@ internal static class ColdScenario
 
     public static IEnumerable<Limit> Limits => Targets.SelectMany(static target => (Limit[])
     [
-        new($"cold {target} mixed", EventRecord.P999, 300),
-        new($"cold {target} cached item beside scan", "p99_ms", 50),
+        new($"cold {target} mixed", Sample.P999, 300),
+        new($"cold {target} cached item beside scan", Sample.P99, 50),
     ]);
 
     public static Schedule Schedule { get; } = new(Rounds: 1, Turns: 1, Seconds: 8, WarmUp: 30);
@@ -52,7 +52,7 @@ internal static class ColdScenario
         await using var fleet = await NodeFleet.Start(env, env.Nodes, env.Engine, cancel, launcher: disk.Launcher);
         var nodes = Enumerable.Range(0, env.Nodes)
             .Select(node => new Uri(isTable ? fleet.DynamoDbUrlOf(node) : fleet.UrlOf(node))).ToArray();
-        var (table, items) = (new TableWorkload(hasStream: false), env.Peers.Keys ?? DefaultItems);
+        var (table, items) = (new TableWorkload(hasStream: false), env.Keys ?? DefaultItems);
         HttpWorkload workload = isTable ? table : new BucketWorkload();
         using var calls = new HttpCalls(nodes, cancel, timeoutSeconds: 100);
         if (isTable) await table.Create(calls);

@@ -15,30 +15,21 @@ internal static class CompareScenario
         from metric in MetricsOf(workload)
         select new Comparison(NameOf(workload, 0), NameOf(workload, build), metric.Name, metric.Goal);
 
-    public static IAsyncEnumerable<Sample> Round(BenchEnvironment env, CancellationToken cancel) => Alternate(
-        env, [.. env.OtherBuilds.Prepend(env.Programs.Node).Select(node => env with { Programs = env.Programs with { Node = node } })],
-        NameOf, cancel);
-
-    /// <summary>Starts one cluster per variant, and measures each workload on them in turn.</summary>
-    /// <param name="env">The run's settings.</param>
-    /// <param name="variants">The settings of each cluster.</param>
-    /// <param name="nameOf">Returns the name of a sample, given its workload and the index of its variant.</param>
-    /// <param name="cancel">Cancels the round.</param>
-    public static async IAsyncEnumerable<Sample> Alternate(
-        BenchEnvironment env, IReadOnlyList<BenchEnvironment> variants, Func<CompareWorkload, int, string> nameOf,
-        [EnumeratorCancellation] CancellationToken cancel)
+    /// <summary>Starts one cluster per build, and measures each workload on them in turn.</summary>
+    public static async IAsyncEnumerable<Sample> Round(
+        BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
         List<NodeFleet> fleets = [];
         List<(int Build, LoadSession Session)> subjects = [];
         try
         {
-            foreach (var (build, variant) in variants.Index())
+            foreach (var (build, node) in env.OtherBuilds.Prepend(env.Programs.Node).Index())
             {
                 var name = $"build{build}";
-                var own = variant.Within(name);
+                var own = env.Within(name) with { Programs = env.Programs with { Node = node } };
                 var fleet = await NodeFleet.Start(own, env.Nodes, env.Engine, cancel, name: name);
                 fleets.Add(fleet);
-                string[] client = [.. OurScenarios.Client(fleet), "--session", "true"];
+                string[] client = [.. Load.ClientOf(fleet), "--session", "true"];
                 subjects.Add((build, new LoadSession(own, name, fleet, client)));
             }
 
@@ -50,7 +41,7 @@ internal static class CompareScenario
                 foreach (var (build, session) in Rotation.Of(subjects, env.Turns))
                 {
                     await Task.WhenAll(fleets.Select(fleet => fleet.WhenIdle(cancel)));
-                    yield return await session.Measure(nameOf(workload, build), workload.Options, cancel);
+                    yield return await session.Measure(NameOf(workload, build), workload.Options, cancel);
                 }
             }
         }
@@ -69,7 +60,7 @@ internal static class CompareScenario
     }
 
     private static (string Name, Goal? Goal)[] MetricsOf(CompareWorkload workload) => workload.IsPaced
-        ? [(Sample.AllP50, null), (Sample.AllP99, null), (Sample.NodesMicroseconds, null)]
+        ? [(Sample.P50, null), (Sample.P99, null), (Sample.NodesMicroseconds, null)]
         :
         [
             (Sample.OpsPerSecond, Goal.AtLeast(workload.Name == CompareWorkload.Mixed ? 0.97 : 0.95)),

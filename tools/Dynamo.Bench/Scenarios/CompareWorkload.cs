@@ -23,7 +23,7 @@ internal sealed record CompareWorkload(string Name, string Data, string Requests
         .. Sizes.Select(static size => new CompareWorkload($"get-{size.Name}", size.Data, Gets)),
         new("sets-large", "--bucket large-sets --elements 1000 --keys 25", Gets),
         new("sets-small", "--bucket small-sets --elements 3 --keys 25000", Gets),
-        new("paced", Small, $"--mix a --rate {RateScenarios.PerSecond}") { IsPaced = true },
+        new("paced", Small, "--mix a --rate 500") { IsPaced = true },
         new(Mixed, Small, "--mix a --in-flight 64"),
         new("mixed-256", Small, "--mix a --in-flight 256"),
         new("single-writer", Small, "--mix put --in-flight 1"),

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
+using System.Text.Json;
 using Dynamo.Bench.Figures;
 using Dynamo.Bench.Processes;
 using Dynamo.Chaos.Beds;
@@ -9,34 +10,19 @@ using Record = Dynamo.Core.Record;
 
 namespace Dynamo.Bench.Scenarios;
 
-/// <summary>Compares the sqlite and akka-persistence engines: cluster throughput and recovery time.</summary>
+/// <summary>Compares the recovery time of the sqlite and akka-persistence engines.</summary>
 internal static class EnginesScenario
 {
     /// <summary>The engine that keeps its data in an Akka.Persistence journal.</summary>
     public const string Persistence = "akka-persistence";
 
-    private const int Nodes = 3, InFlight = 64, Partitions = 256, ValueBytes = 100, KeysPerWrite = 1000;
-
-    /// <summary>Returns the name of an engine's throughput sample.</summary>
-    public static string ThroughputOf(string engine) => $"engines {engine}";
-
-    /// <summary>Measures the same mixed load on three nodes of each engine.</summary>
-    public static async IAsyncEnumerable<Sample> Throughput(
-        BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
-    {
-        foreach (var engine in (string[])["sqlite", Persistence])
-        {
-            await using var fleet = await NodeFleet.Start(env, Nodes, engine, cancel);
-            yield return await Load.Measure(
-                env, ThroughputOf(engine), fleet, OurScenarios.Client(fleet), ["--in-flight", $"{InFlight}"], cancel);
-        }
-    }
+    private const int DefaultKeys = 1_000_000, Partitions = 256, ValueBytes = 100, KeysPerWrite = 1000;
 
     /// <summary>Measures the time from starting a killed node's process until it serves all its keys.</summary>
     public static async IAsyncEnumerable<Sample> Recovery(
         BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
-        var keys = env.GrowthKeys[^1];
+        var keys = env.Keys ?? DefaultKeys;
         await using var fleet = await NodeFleet.Start(env, 1, "sqlite", cancel);
         await fleet.Kill(0);
         await Task.Run(() => Fill(Path.Combine(env.Data, Testbed.NameOf(0)), keys), cancel);
@@ -51,15 +37,18 @@ internal static class EnginesScenario
         {
             var started = Stopwatch.GetTimestamp();
             fleet.Start(0);
-            FleetStats? stats = null;
+            JsonElement? stats = null;
             await fleet.Until(
-                async () => (stats = await fleet.Stats(cancel)) is not null, "the node has not started", cancel);
+                async () => (stats = await fleet.Get(0, "/stats", cancel)) is not null,
+                "the node has not started", cancel);
             var seconds = Stopwatch.GetElapsedTime(started).TotalSeconds;
-            if (stats!.Copies != keys)
-                throw new BenchException($"After {name} the node has {stats.Copies} keys instead of {keys}.");
+            if (Stat("keys") != keys)
+                throw new BenchException($"After {name} the node has {Stat("keys")} keys instead of {keys}.");
             await fleet.Kill(0);
             return new Sample(
-                $"{name} {keys}", ("seconds", Math.Round(seconds, 1)), ("resident_mib", stats.Memory >> 20));
+                $"{name} {keys}", ("seconds", Math.Round(seconds, 1)), ("resident_mib", Stat("memory_total") >> 20));
+
+            long Stat(string field) => stats!.Value.GetProperty(field).GetInt64();
         }
     }
 

@@ -47,7 +47,7 @@ internal static class OffsiteScenario
     public static async IAsyncEnumerable<Sample> Restore(
         BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
-        var items = env.Peers.Keys ?? DefaultItems;
+        var items = env.Keys ?? DefaultItems;
         await using var fleet = await Start(env, cancel);
         using var calls = new HttpCalls(fleet.TableNodes, cancel);
         var table = new TableWorkload(hasStream: false);

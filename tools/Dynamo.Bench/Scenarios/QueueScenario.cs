@@ -23,7 +23,7 @@ internal static class QueueScenario
     public static async IAsyncEnumerable<Sample> Round(
         BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
-        var batches = (env.Peers.Keys ?? DefaultDeletes) / Batch;
+        var batches = (env.Keys ?? DefaultDeletes) / Batch;
         await using var fleet = await NodeFleet.Start(
             env with { ServesDynamoDb = true }, env.Nodes, env.Engine, cancel);
         using var calls = new HttpCalls(fleet.TableNodes, cancel);

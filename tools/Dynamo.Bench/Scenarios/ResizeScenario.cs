@@ -24,7 +24,7 @@ internal static class ResizeScenario
     ];
 
     public static Scenario Scenario { get; } =
-        new("resize", false, "gets, puts and queries while three nodes become six, and then three again", Round)
+        new("resize", "gets, puts and queries while three nodes become six, and then three again", Round)
         {
             Schedule = new(Rounds: 1, Turns: 1, Seconds: 3, WarmUp: 10),
         };
@@ -32,12 +32,12 @@ internal static class ResizeScenario
     public static IEnumerable<Limit> Limits =>
         from change in (string[])[Grow, Shrink]
         from kind in Kinds
-        select new Limit($"{change} {kind.Name}", EventRecord.P999, 1_000);
+        select new Limit($"{change} {kind.Name}", Sample.P999, 1_000);
 
     private static async IAsyncEnumerable<Sample> Round(
         BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
-        var (members, items) = (env.Nodes, env.Peers.Keys ?? DefaultItems);
+        var (members, items) = (env.Nodes, env.Keys ?? DefaultItems);
         await using var fleet = await NodeFleet.Start(
             env with { ServesDynamoDb = true }, members, env.Engine, cancel, more: members);
         using var calls = new HttpCalls(fleet.TableNodes, cancel);

@@ -22,12 +22,12 @@ internal static class TasksScenario
         new(Undo, Latest, Cpu, Goal.AtMost(3)),
     ];
 
-    public static IEnumerable<Limit> Limits => [new(Backfill, EventRecord.P999, 300), new(Busy, EventRecord.P999, 300)];
+    public static IEnumerable<Limit> Limits => [new(Backfill, Sample.P999, 300), new(Busy, Sample.P999, 300)];
 
     public static async IAsyncEnumerable<Sample> Round(
         BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
-        var items = env.Peers.Keys ?? DefaultItems;
+        var items = env.Keys ?? DefaultItems;
         await using var fleet = await NodeFleet.Start(
             env with { ServesDynamoDb = true }, env.Nodes, env.Engine, cancel);
         using var calls = new HttpCalls(fleet.TableNodes, cancel);

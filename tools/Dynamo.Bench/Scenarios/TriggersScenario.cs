@@ -25,7 +25,7 @@ internal static class TriggersScenario
     public static async IAsyncEnumerable<Sample> Round(
         BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
-        var (items, period) = (env.Peers.Keys ?? DefaultItems, TimeSpan.FromSeconds(env.Seconds));
+        var (items, period) = (env.Keys ?? DefaultItems, TimeSpan.FromSeconds(env.Seconds));
         string[] settings = [.. env.NodeSettings, "dynamo.dynamodb.trigger-targets=loopback"];
         await using var handler = await TriggerHandler.Start();
         await using var fleet = await NodeFleet.Start(

@@ -29,7 +29,7 @@ internal static class AvailabilityScenario
         from target in (string[])[Table, FullTable, Bucket]
         from name in Events
         where (target, name) is not (Bucket, Heal)
-        select new Limit($"{target} {name}", EventRecord.P999, 300);
+        select new Limit($"{target} {name}", Sample.P999, 300);
 
     public static IEnumerable<string> SkippedParts(BenchEnvironment env) =>
         env.Targets.Contains(Etcd) && !EtcdCluster.IsInstalled ? ["etcd is not on the PATH."] : [];
@@ -58,12 +58,12 @@ internal static class AvailabilityScenario
         var table = target == FullTable ? TableWorkload.Full : new TableWorkload(hasStream: false);
         HttpWorkload workload = isTable ? table : new BucketWorkload();
         using var calls = new HttpCalls(nodes[..env.Nodes], cancel);
-        await using var load = new BalancedLoad(workload, nodes, env.Peers.Keys ?? DefaultItems);
+        await using var load = new BalancedLoad(workload, nodes, env.Keys ?? DefaultItems);
         var events = new ClusterEvents(env, fleet, load, cancel);
         await events.WhenSafeToStop();
         if (isTable) await table.Create(calls);
         else await fleet.SetBucketProperties(BucketWorkload.Bucket, BucketWorkload.Properties, cancel);
-        await workload.Fill(calls, env.Peers.Keys ?? DefaultItems);
+        await workload.Fill(calls, env.Keys ?? DefaultItems);
         load.Begin(env.Nodes);
         await Pause(env.WarmUp, cancel);
 
@@ -108,7 +108,7 @@ internal static class AvailabilityScenario
     {
         await using var etcd = await EtcdCluster.Start(env, EtcdMembers, cancel);
         Uri[] nodes = [.. etcd.Urls.Split(',').Select(static url => new Uri(url))];
-        var (workload, items) = (new EtcdWorkload(), Math.Min(env.Peers.Keys ?? DefaultItems, MaxEtcdItems));
+        var (workload, items) = (new EtcdWorkload(), Math.Min(env.Keys ?? DefaultItems, MaxEtcdItems));
         using (var calls = new HttpCalls(nodes, cancel)) await workload.Fill(calls, items);
         await using var load = new BalancedLoad(workload, nodes, items).Begin(EtcdMembers);
 

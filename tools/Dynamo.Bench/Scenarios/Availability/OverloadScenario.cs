@@ -11,14 +11,14 @@ internal sealed class OverloadScenario(BenchEnvironment env, NodeFleet fleet, Ca
 {
     private const string PlainPeak = "peak without a log", FullPeak = "peak full", Sla = "full at 500/s";
     private const string Overload = "overload", AfterOverload = "after overload", AfterRestart = "after restart";
-    private const string Writers = "batch writers", Scanners = "scanners", P99 = "p99_ms";
+    private const string Writers = "batch writers", Scanners = "scanners";
     private const int PeakClients = 64, OverloadClients = 2000, Victim = 1;
 
     /// <summary>The overload lasts twice the seconds, and the recovery from a restart three times.</summary>
     public static readonly Schedule Schedule = new(Rounds: 1, Turns: 2, Seconds: 10, WarmUp: 40);
 
     private readonly Uri[] _nodes = fleet.TableNodes;
-    private readonly int _items = env.Peers.Keys ?? 20_000;
+    private readonly int _items = env.Keys ?? 20_000;
     private readonly TableWorkload _plain = new(hasStream: false) { Name = "plain", HasFeatures = true };
     private readonly TableWorkload _full = TableWorkload.Full;
 
@@ -30,8 +30,8 @@ internal sealed class OverloadScenario(BenchEnvironment env, NodeFleet fleet, Ca
 
     public static IEnumerable<Limit> Limits =>
     [
-        new(Sla, Sample.Processors, 1), new(AfterOverload, P99, 300), new(AfterRestart, P99, 300),
-        new($"next to {Writers}", EventRecord.P999, 300), new($"next to {Scanners}", EventRecord.P999, 300),
+        new(Sla, Sample.Processors, 1), new(AfterOverload, Sample.P99, 300), new(AfterRestart, Sample.P99, 300),
+        new($"next to {Writers}", Sample.P999, 300), new($"next to {Scanners}", Sample.P999, 300),
     ];
 
     public static async IAsyncEnumerable<Sample> Round(

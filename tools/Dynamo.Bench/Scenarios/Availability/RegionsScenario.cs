@@ -11,7 +11,7 @@ internal sealed class RegionsScenario(
     BenchEnvironment env, NodeFleet east, NodeFleet west, HttpCalls http, CancellationToken cancel)
 {
     private const string Regional = "puts with a stream", Global = "puts with a replica";
-    private const string Lag = "replica lag", CatchUp = "replica catch-up", P99 = "p99_ms", Seconds = "seconds";
+    private const string Lag = "replica lag", CatchUp = "replica catch-up", Seconds = "seconds";
     private const int Items = 5000, PerSecond = 200, ProbesPerSecond = 10;
 
     /// <summary>The lag is measured for twice the seconds, and the cut lasts twelve times as long.</summary>
@@ -26,7 +26,7 @@ internal sealed class RegionsScenario(
 
     public static Comparison Comparison => new(Global, Regional, Sample.Processors, Goal.AtMost(1.5));
 
-    public static IEnumerable<Limit> Limits => [new(Lag, P99, 1000), new(CatchUp, Seconds, 60)];
+    public static IEnumerable<Limit> Limits => [new(Lag, Sample.P99, 1000), new(CatchUp, Seconds, 60)];
 
     public static IAsyncEnumerable<Sample> Round(BenchEnvironment env, CancellationToken cancel) => InTwoRegions(
         env, (east, west, http, cut) => new RegionsScenario(env, east, west, http, cancel).Run(cut), cancel);
@@ -82,7 +82,8 @@ internal sealed class RegionsScenario(
                 cancel);
             yield return record.ToSample(CatchUp).With((Seconds, clock.Elapsed.TotalSeconds));
             var lags = await Probes(2 * env.Seconds);
-            yield return new Sample(Lag, ("p50_ms", lags[lags.Length / 2]), (P99, lags[lags.Length * 99 / 100]));
+            yield return new Sample(
+                Lag, (Sample.P50, lags[lags.Length / 2]), (Sample.P99, lags[lags.Length * 99 / 100]));
         }
 
         for (var turn = 0; turn < env.Turns; turn++)

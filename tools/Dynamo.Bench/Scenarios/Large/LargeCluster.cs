@@ -3,7 +3,6 @@ using System.Globalization;
 using Dynamo.Bench.Figures;
 using Dynamo.Bench.Loads;
 using Dynamo.Bench.Processes;
-using Dynamo.Core;
 
 namespace Dynamo.Bench.Scenarios.Large;
 
@@ -17,18 +16,15 @@ internal sealed class LargeCluster : IDisposable
 
     private const int CheckedItems = 200;
 
-    // Nodes that join a ring of eight partitions gain this one.
-    private static readonly PartitionId OnlyPartition = new(1);
     private static readonly TimeSpan MaxWait = TimeSpan.FromHours(2), PollEvery = TimeSpan.FromMilliseconds(250);
     private readonly BenchEnvironment _env;
     private readonly NodeFleet _fleet;
-    private readonly LargeData _data;
     private readonly HttpWorkload _workload;
     private readonly CancellationToken _cancel;
 
-    public LargeCluster(BenchEnvironment env, NodeFleet fleet, LargeData data, CancellationToken cancel)
+    public LargeCluster(BenchEnvironment env, NodeFleet fleet, bool isTable, CancellationToken cancel)
     {
-        (_env, _fleet, _data, _cancel) = (env, fleet, data, cancel);
+        (_env, _fleet, IsTable, _cancel) = (env, fleet, isTable, cancel);
         _workload = IsTable
             ? new TableWorkload(hasStream: false) { ValueBytes = env.Large.ValueBytes }
             : new BucketWorkload { ValueBytes = env.Large.ValueBytes };
@@ -37,7 +33,7 @@ internal sealed class LargeCluster : IDisposable
 
     public HttpCalls Calls { get; }
 
-    public bool IsTable => _data == LargeData.Table;
+    public bool IsTable { get; }
 
     /// <summary>The numbers of the items, in ascending order.</summary>
     public List<int> Items { get; } = [];
@@ -155,7 +151,7 @@ internal sealed class LargeCluster : IDisposable
     }
 
     /// <summary>Compares all replicas of ordinary buckets.</summary>
-    public async Task Repair()
+    private async Task Repair()
     {
         foreach (var node in Members) await _fleet.Post(node, "/admin/repair", _cancel);
         await Until(() => _fleet.HasCompared(_cancel), "anti-entropy has not finished");
@@ -202,14 +198,10 @@ internal sealed class LargeCluster : IDisposable
         lock (Items)
         {
             var next = Items.Count == 0 ? StoppedStores.FirstItem : Items[^1] + 1;
-            int[] items = [.. Enumerable.Range(next, int.MaxValue - next).Where(IsWanted).Take(count)];
+            int[] items = [.. Enumerable.Range(next, count)];
             Items.AddRange(items);
             return items;
         }
-
-        bool IsWanted(int item) => _data != LargeData.Partition
-            || PartitionId.Of(Key.Of(BucketWorkload.Bucket, $"k{item}").Position, _env.Large.Partitions)
-                == OnlyPartition;
     }
 }
 

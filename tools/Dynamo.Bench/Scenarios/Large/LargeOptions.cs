@@ -12,8 +12,7 @@ internal sealed record LargeOptions(
 {
     public static readonly IReadOnlyList<string> AllSteps =
     [
-        "repair", "restart", "kill", "missed", "rebuild", "backup", "restore-node", "restore", "join", "join-far",
-        "verify", "delete",
+        "restart", "kill", "missed", "rebuild", "backup", "restore", "join", "join-far", "verify", "delete",
     ];
 
     /// <summary>Returns a usage error, or null if the options are valid.</summary>
@@ -21,14 +20,4 @@ internal sealed record LargeOptions(
         : !PartitionId.IsValidCount(Partitions) ? "--partitions must be a power of two, 8 to 65536."
         : Rate is < 1 or > 100_000 ? "--rate must be 1 to 100000."
         : null;
-}
-
-/// <summary>The kind of data on a large node.</summary>
-internal enum LargeData
-{
-    Table,
-    Bucket,
-
-    /// <summary>An ordinary bucket whose keys are all in one partition.</summary>
-    Partition,
 }

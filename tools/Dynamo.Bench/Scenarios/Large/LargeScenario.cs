@@ -2,7 +2,6 @@ using System.Runtime.CompilerServices;
 using Dynamo.Bench.Figures;
 using Dynamo.Bench.Loads;
 using Dynamo.Bench.Processes;
-using Dynamo.Core;
 
 namespace Dynamo.Bench.Scenarios.Large;
 
@@ -17,9 +16,8 @@ internal static class LargeScenario
 
     public static IEnumerable<Scenario> All =>
     [
-        Of(Table, LargeData.Table, "restart, rebuild, join, backup and restore of nodes with a large table"),
-        Of(Bucket, LargeData.Bucket, "the same with an ordinary bucket"),
-        Of("large-partition", LargeData.Partition, "the same with all keys of the bucket in one partition"),
+        Of(Table, isTable: true, "restart, rebuild, join, backup and restore of nodes with a large table"),
+        Of(Bucket, isTable: false, "the same with an ordinary bucket"),
     ];
 
     public static IEnumerable<Comparison> Comparisons =>
@@ -33,13 +31,13 @@ internal static class LargeScenario
            select new Limit($"{data} {cost.Step}", $"{cost.Of}_read_mb", 100),
         new($"{Table} missed", OfLoading, 0.5),
         new($"{Table} rebuild", OfLoading, 0.25),
-        new($"{Table} rebuild", EventRecord.P999, 300),
+        new($"{Table} rebuild", Sample.P999, 300),
         new($"{Table} rebuild", StartP999, 1_000),
         new($"{Table} delete", OfLoading, 0.2),
     ];
 
-    private static Scenario Of(string name, LargeData data, string description) =>
-        new(name, false, description, (env, cancel) => Round(env, data, cancel)
+    private static Scenario Of(string name, bool isTable, string description) =>
+        new(name, description, (env, cancel) => Round(env, isTable, cancel)
             .Select(sample => sample with { Name = $"{name} {sample.Name}" }))
         {
             SkipReason = () => OperatingSystem.IsLinux() ? null : $"{name} requires Linux.",
@@ -47,22 +45,20 @@ internal static class LargeScenario
         };
 
     private static async IAsyncEnumerable<Sample> Round(
-        BenchEnvironment env, LargeData data, [EnumeratorCancellation] CancellationToken cancel)
+        BenchEnvironment env, bool isTable, [EnumeratorCancellation] CancellationToken cancel)
     {
-        var options = data == LargeData.Partition ? env.Large with { Partitions = PartitionId.MinCount } : env.Large;
         env = env with
         {
-            Large = options,
-            ServesDynamoDb = data == LargeData.Table,
-            NodeSettings = [.. env.NodeSettings, $"dynamo.cluster.partitions={options.Partitions}"],
+            ServesDynamoDb = isTable,
+            NodeSettings = [.. env.NodeSettings, $"dynamo.cluster.partitions={env.Large.Partitions}"],
         };
         await using var fleet = await NodeFleet.Start(env, LargeCluster.Copies, "sqlite", cancel, more: 2);
-        using var cluster = new LargeCluster(env, fleet, data, cancel);
+        using var cluster = new LargeCluster(env, fleet, isTable, cancel);
         using var steps = new LargeSteps(env, fleet, cluster, cancel);
-        var total = env.Peers.Keys ?? DefaultItems;
+        var total = env.Keys ?? DefaultItems;
         yield return await cluster.LoadSample(total);
         if (cluster.Items.Count < total) yield return await cluster.Fill(total);
-        foreach (var step in LargeOptions.AllSteps.Intersect(options.Steps))
+        foreach (var step in LargeOptions.AllSteps.Intersect(env.Large.Steps))
         {
             if (await steps.Run(step) is not { } sample) continue;
             yield return sample with { Name = step };

@@ -30,13 +30,11 @@ internal sealed class LargeSteps(BenchEnvironment env, NodeFleet fleet, LargeClu
     /// <summary>Runs a step. Returns null if it does not apply to the kind of data.</summary>
     public async Task<Sample?> Run(string step) => step switch
     {
-        "repair" when !cluster.IsTable => await Repair(),
         "restart" => await Restart(fleet.Stop),
         "kill" => await Restart(fleet.Kill),
         "missed" => await Missed(),
         "rebuild" => await Rebuild(),
         "backup" => await Backup(),
-        "restore-node" => await RestoreNode(),
         "restore" => await RestoreAll(),
         "join" => await Join(),
         "join-far" => await JoinFar(),
@@ -46,19 +44,6 @@ internal sealed class LargeSteps(BenchEnvironment env, NodeFleet fleet, LargeClu
     };
 
     public void Dispose() => _proxies.ForEach(static proxy => proxy.Dispose());
-
-    private async Task<Sample> Repair()
-    {
-        await fleet.Kill(Subject);
-        using (var store = new StoppedStores([fleet.FolderOf(Subject)]))
-            await store.Remove(cluster.Items[^1], env.Large.Partitions);
-        await cluster.Start(Subject);
-        var clock = Stopwatch.StartNew();
-        await Tool("repair", Testbed.NameOf(Subject));
-        return await cluster.LiveRows(Subject) == cluster.Items.Count
-            ? new Sample("", ("seconds", clock.Elapsed.TotalSeconds))
-            : throw new BenchException("dynamo repair has succeeded, but the key is still missing.");
-    }
 
     private async Task<Sample> Restart(Func<int, Task> stop)
     {
@@ -99,7 +84,7 @@ internal sealed class LargeSteps(BenchEnvironment env, NodeFleet fleet, LargeClu
         var errors = sample.Errors.Concat(start.Errors.ToDictionary(e => $"{e.Key} (start)", e => e.Value));
         return (sample with { Errors = errors.ToDictionary() })
             .With(Speed(lacking, clock.Elapsed - began)).With(Costs(Subject, peers))
-            .With(("start_seconds", began.TotalSeconds), (LargeScenario.StartP999, start.Figures[EventRecord.P999]));
+            .With(("start_seconds", began.TotalSeconds), (LargeScenario.StartP999, start.Figures[Sample.P999]));
     }
 
     private async Task<Sample> Backup()
@@ -115,23 +100,12 @@ internal sealed class LargeSteps(BenchEnvironment env, NodeFleet fleet, LargeClu
             new FileInfo(Path.Combine(fleet.FolderOf(node), SqliteEngine.FileName + "-wal")).Length;
     }
 
-    private async Task<Sample> RestoreNode()
-    {
-        if (!Directory.Exists(Backups)) await Backup();
-        await Wipe(Subject);
-        var clock = Stopwatch.StartNew();
-        await Restore(Subject);
-        await cluster.Start(Subject);
-        await cluster.UntilWhole();
-        return new Sample("", Speed(cluster.Items.Count, clock.Elapsed));
-    }
-
     private async Task<Sample> RestoreAll()
     {
         if (!Directory.Exists(Backups)) await Backup();
         await Task.WhenAll(cluster.Members.Select(Wipe));
         var clock = Stopwatch.StartNew();
-        foreach (var node in cluster.Members) await Restore(node, "--whole-cluster");
+        foreach (var node in cluster.Members) await Restore(node);
         var copying = clock.Elapsed.TotalSeconds;
         await cluster.Start(cluster.Members);
         if (cluster.IsTable) await Tool("bucket-type", "accept-loss", TableType, "--confirm");
@@ -238,8 +212,9 @@ internal sealed class LargeSteps(BenchEnvironment env, NodeFleet fleet, LargeClu
         Directory.Delete(fleet.FolderOf(node), recursive: true);
     }
 
-    private Task Restore(int node, params string[] options) => cluster.Tool(
-        ["restore", "--from", Path.Combine(Backups, Testbed.NameOf(node)), "--data", fleet.FolderOf(node), .. options]);
+    private Task Restore(int node) => cluster.Tool(
+        "restore", "--from", Path.Combine(Backups, Testbed.NameOf(node)), "--data", fleet.FolderOf(node),
+        "--whole-cluster");
 
     private Task Tool(params string[] arguments) => cluster.Tool([.. arguments, "--url", fleet.UrlOf(0)]);
 

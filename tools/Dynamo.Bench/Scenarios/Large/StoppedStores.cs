@@ -42,13 +42,6 @@ internal sealed class StoppedStores(IEnumerable<string> folders) : IDisposable
         await written;
     }
 
-    /// <summary>Removes an item from every store, without a tombstone.</summary>
-    public Task Remove(int item, int partitions)
-    {
-        var key = KeyLike(FirstRow().Key, item);
-        return Write([new StoreChange.RemoveRecord(PartitionId.Of(key.Position, partitions), key)]);
-    }
-
     /// <summary>Reads all rows, and throws unless each item has three readable copies.</summary>
     public void Verify(List<int> items, int valueBytes)
     {

@@ -1,13 +1,12 @@
 using Dynamo.Bench.Figures;
 using Dynamo.Bench.Processes;
-using Dynamo.Platform;
 
 namespace Dynamo.Bench.Scenarios.Peers;
 
 /// <summary>A running cluster of three replicas, together with its load generator.</summary>
 internal sealed class PeerStore : IAsyncDisposable
 {
-    public const int Replicas = 3;
+    private const int Replicas = 3;
     private const string Bucket = "bench";
     private const int MaxSeconds = 86_400, MinTrialSeconds = 2;
     private readonly BenchEnvironment _env;
@@ -24,7 +23,7 @@ internal sealed class PeerStore : IAsyncDisposable
         _session = new LoadSession(env, name, servers, ["peers", .. client]);
     }
 
-    /// <summary>The store's name in samples and in the table.</summary>
+    /// <summary>The store's name in samples.</summary>
     public string Name { get; }
 
     /// <summary>The server processes.</summary>
@@ -33,35 +32,27 @@ internal sealed class PeerStore : IAsyncDisposable
     /// <summary>Whether the store is a build of Dynamo.Akka.</summary>
     public bool IsDynamo => Servers is NodeFleet;
 
-    /// <summary>Starts one of <see cref="PeersOptions.AllStores"/>. Any other name starts a plaintext build.</summary>
+    /// <summary>Starts one of <see cref="PeersNames.Stores"/>. Any other name starts a build.</summary>
     public static async Task<PeerStore> Start(BenchEnvironment parent, string name, CancellationToken cancel)
     {
         var env = parent.Within(name);
         switch (name)
         {
-            case PeersOptions.Etcd:
+            case PeersNames.Etcd:
                 var etcd = await EtcdCluster.Start(env, Replicas, cancel);
                 return new(env, name, etcd, etcd.DisposeAsync, ["--etcd", etcd.Urls])
                 {
                     _routes = ["--to leader", "--to all"],
                 };
-            case PeersOptions.Mongo:
+            case PeersNames.Mongo:
                 var mongo = new MongoCluster(env, Replicas);
                 string[] replicaSet = ["--mongodb", mongo.Hosts, "--replica-set", MongoCluster.ReplicaSet];
                 return new(env, name, mongo, mongo.DisposeAsync, replicaSet);
-            case PeersOptions.Valkey:
+            case PeersNames.Valkey:
                 var valkey = new ValkeyCluster(env, Replicas);
                 return new(env, name, valkey, valkey.DisposeAsync, ["--valkey", valkey.Primary]);
-            case PeersOptions.Tls:
-                var folder = parent.Within("certificates").EmptyFolder();
-                var options = new CertificateOptions { Folder = folder, Hosts = ["127.0.0.1"] };
-                DevelopmentCertificates.Create(options, DateTimeOffset.UtcNow);
-                var certificate = DevelopmentCertificates.NodeFile(folder, options.Name);
-                string[] settings = ["dynamo.remote.tls.enabled=on", $"dynamo.remote.tls.certificate={certificate}"];
-                string[] client = ["--authority", DevelopmentCertificates.AuthorityFile(folder)];
-                return await StartNodes(env with { NodeSettings = settings }, name, client, cancel);
             default:
-                return await StartNodes(env, name, [], cancel);
+                return await StartNodes(env, name, cancel);
         }
     }
 
@@ -89,39 +80,25 @@ internal sealed class PeerStore : IAsyncDisposable
     public Task<Sample> Measure(string sample, string options, CancellationToken cancel) =>
         _session.Measure(sample, $"{options} {_route}", cancel);
 
-    /// <summary>Measures a fixed number of operations.</summary>
-    public Task<Sample> Measure(string sample, string options, long count, CancellationToken cancel) =>
-        _session.Run(sample, $"{options} --count {count} {_route}", MaxSeconds, cancel);
-
-    /// <summary>Stops the load generator's background writes and forces a checkpoint where that is possible.</summary>
-    public Task Checkpoint(CancellationToken cancel) => Unmeasured("--count 0 --checkpoint true", 1, cancel);
-
     public async ValueTask DisposeAsync()
     {
         await _session.DisposeAsync();
         await _stopServers();
     }
 
-    private static async Task<PeerStore> StartNodes(
-        BenchEnvironment env, string name, string[] client, CancellationToken cancel)
+    private static async Task<PeerStore> StartNodes(BenchEnvironment env, string name, CancellationToken cancel)
     {
         var fleet = await NodeFleet.Start(env, Replicas, "sqlite", cancel, name: name);
         try
         {
             // Like the other stores, keep only the last value that was written.
             await fleet.SetBucketProperties(Bucket, """{"allow_mult":false}""", cancel);
-            return new(env, name, fleet, Stop, ["--contacts", fleet.Contacts, "--bucket", Bucket, .. client]);
+            return new(env, name, fleet, fleet.DisposeAsync, ["--contacts", fleet.Contacts, "--bucket", Bucket]);
         }
         catch
         {
-            await Stop();
-            throw;
-        }
-
-        async ValueTask Stop()
-        {
-            for (var node = 0; node < Replicas; node++) await fleet.Kill(node);
             await fleet.DisposeAsync();
+            throw;
         }
     }
 

@@ -1,15 +1,13 @@
 using System.Globalization;
 using Dynamo.Bench.Figures;
 using Dynamo.Cli.Paper;
-using static Dynamo.Bench.Scenarios.Peers.PeersOptions;
+using static Dynamo.Bench.Scenarios.Peers.PeersNames;
 
 namespace Dynamo.Bench.Scenarios.Peers;
 
 /// <summary>The median throughput of the peers scenario as a bar chart, with one panel and scale per workload.</summary>
 internal static class PeersChart
 {
-    /// <summary>The rows that the chart shows.</summary>
-    public static readonly IReadOnlyList<string> Rows = [Mixed, Puts, Gets];
 
     private const int Width = 760, Margin = 20, TitleHeight = 44, Left = 170, MaxBar = 510, RowHeight = 22, Gap = 14;
     private const int OurColour = 2, PeerColour = 5;
@@ -63,7 +61,7 @@ internal static class PeersChart
 
         void Add(string row, string store, string label, int colour)
         {
-            if (report.MedianOf(PeersScenario.SampleName(row, store), Sample.OpsPerSecond) is { } rate)
+            if (report.MedianOf(SampleName(row, store), Sample.OpsPerSecond) is { } rate)
                 bars.Add(new Bar(label, rate, colour));
         }
     }

@@ -2,21 +2,15 @@ using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Dynamo.Bench.Figures;
 using Dynamo.Bench.Processes;
-using static Dynamo.Bench.Scenarios.Peers.PeersOptions;
+using static Dynamo.Bench.Scenarios.Peers.PeersNames;
 
 namespace Dynamo.Bench.Scenarios.Peers;
 
 /// <summary>Compares Dynamo.Akka with etcd, MongoDB, Valkey and its own other builds, at equal durability.</summary>
-/// <remarks>
-/// For the throughput rows all clusters run and take turns. The rows that count bytes then measure one store at a time.
-/// </remarks>
 internal static class PeersScenario
 {
-    /// <summary>The load option for the value size of all rows except the large reads.</summary>
-    public const string SmallValues = "--value-bytes 1024";
-
-    private const string LargeValues = "--value-bytes 1048576 --in-flight 8", OtherStoresCores = "other_stores_cores";
-    private const int DefaultKeys = 20_000, LargeKeys = 32;
+    private const string Values = "--value-bytes 1024", OtherStoresCores = "other_stores_cores";
+    private const int DefaultKeys = 20_000;
 
     private static readonly Dictionary<string, string> Programs = new()
     {
@@ -25,25 +19,30 @@ internal static class PeersScenario
         [Valkey] = ValkeyCluster.Program,
     };
 
-    private static readonly (string Row, string Options)[] ByteRows =
-        [(Insert, "--in-flight 64 --insert true"), (Overwrite, "--in-flight 64"), (SingleWriter, "--in-flight 1")];
-
-    /// <summary>Returns the name of a store's samples in a row.</summary>
-    public static string SampleName(string row, string store) => $"peers {row} {store}";
-
-    /// <summary>Returns a message for each selected store or row that cannot be measured on this machine.</summary>
-    public static IEnumerable<string> SkippedParts(BenchEnvironment env) =>
+    /// <summary>Returns the ratios to the other stores, with their goals, and to each --beside build.</summary>
+    public static IEnumerable<Comparison> Comparisons(int otherBuilds) =>
     [
-        .. env.Peers.Stores.Distinct().Where(static s => !IsInstalled(s))
-            .Select(static s => $"{s}, because {Programs[s]} is not on the PATH."),
-        .. ByteRows.Any(r => env.Peers.Rows.Contains(r.Row)) ? WriteMeter.SkippedParts(env) : [],
+        Ratio(Mixed, Etcd, Sample.OpsPerSecond, Goal.AtLeast(2.5)),
+        Ratio(Mixed, Etcd, Sample.P99, Goal.Lower),
+        Ratio(Mixed, Valkey, Sample.OpsPerSecond, Goal.AtLeast(1)),
+        Ratio(Puts, Valkey, Sample.OpsPerSecond, Goal.AtLeast(1)),
+        Ratio(Gets, Valkey, Sample.OpsPerSecond),
+        new(SampleName(GetsOfOne, Ours), SampleName(Gets, Valkey), Sample.OpsPerSecond, Goal.AtLeast(0.8)),
+        .. from build in Enumerable.Range(1, otherBuilds)
+           from row in Rows.Append(GetsOfOne)
+           from figure in (string[])[Sample.OpsPerSecond, Sample.P99]
+           select Ratio(row, Beside(build), figure),
     ];
+
+    /// <summary>Returns a message for each selected store that is not installed.</summary>
+    public static IEnumerable<string> SkippedParts(BenchEnvironment env) => env.Stores.Distinct()
+        .Where(static s => !IsInstalled(s)).Select(static s => $"{s}, because {Programs[s]} is not on the PATH.");
 
     public static async IAsyncEnumerable<Sample> Round(
         BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
-        var (rows, keys) = (env.Peers.Rows, env.Peers.Keys ?? DefaultKeys);
-        var small = $"{SmallValues} --keys {keys} --in-flight 64";
+        var (rows, keys) = (env.Rows, env.Keys ?? DefaultKeys);
+        var small = $"{Values} --keys {keys} --in-flight 64";
         var mixed = $"{small} --mix a";
         List<PeerStore> stores = [];
         try
@@ -54,7 +53,7 @@ internal static class PeersScenario
                 var store = await PeerStore.Start(own, name, cancel);
                 stores.Add(store);
                 var began = Stopwatch.GetTimestamp();
-                await store.Fill(keys, SmallValues, cancel);
+                await store.Fill(keys, Values, cancel);
                 // The other stores are native programs, so only their drivers wait for the JIT compiler.
                 var warmUp = TimeSpan.FromSeconds(env.WarmUp) / (store.IsDynamo ? 1 : 3);
                 await store.WarmUp(WithoutSpillover(store, mixed), warmUp - Stopwatch.GetElapsedTime(began), cancel);
@@ -62,7 +61,6 @@ internal static class PeersScenario
 
             if (rows.Contains(Mixed))
                 await foreach (var sample in Alternate(env, Loads(stores, Mixed, mixed), cancel)) yield return sample;
-            if (stores.Find(static s => s.Name == Tls) is { } tls) await Stop(stores, tls);
             if (rows.Contains(Puts))
             {
                 var puts = Loads(stores, Puts, $"{small} --mix put");
@@ -75,10 +73,6 @@ internal static class PeersScenario
                 gets.AddRange(Loads(stores.Where(static s => s.IsDynamo), GetsOfOne, $"{small} --mix get --r 1"));
                 await foreach (var sample in WarmUpAndAlternate(env, gets, cancel)) yield return sample;
             }
-
-            if (rows.Contains(Reads))
-                await foreach (var sample in ReadLargeValues(env, stores, cancel)) yield return sample;
-            await foreach (var sample in CountBytes(env, stores, keys, cancel)) yield return sample;
         }
         finally
         {
@@ -86,13 +80,15 @@ internal static class PeersScenario
         }
     }
 
+    private static Comparison Ratio(string row, string store, string figure, Goal? goal = null) =>
+        new(SampleName(row, Ours), SampleName(row, store), figure, goal);
+
     private static bool IsInstalled(string store) =>
         !Programs.TryGetValue(store, out var program) || ChildProcess.IsOnPath(program);
 
     private static IEnumerable<(string Name, string Build)> Subjects(BenchEnvironment env)
     {
-        var selected = AllStores.Where(env.Peers.Stores.Contains).Where(IsInstalled)
-            .Where(s => s != Tls || env.Peers.Rows.Contains(Mixed)).Select(s => (Name: s, env.Programs.Node));
+        var selected = Stores.Where(env.Stores.Contains).Where(IsInstalled).Select(s => (Name: s, env.Programs.Node));
         // Builds that are compared with each other take adjacent turns.
         return selected.Concat(env.OtherBuilds.Select(static (build, i) => (Name: Beside(i + 1), Node: build)))
             .OrderBy(static subject => Programs.ContainsKey(subject.Name));
@@ -131,40 +127,6 @@ internal static class PeersScenario
 
         TimeSpan CpuOfOthers(PeerStore store) =>
             stores.Where(s => s != store).Aggregate(TimeSpan.Zero, static (sum, s) => sum + s.Servers.Processor);
-    }
-
-    private static async IAsyncEnumerable<Sample> ReadLargeValues(
-        BenchEnvironment env, List<PeerStore> stores, [EnumeratorCancellation] CancellationToken cancel)
-    {
-        foreach (var store in stores) await store.Fill(LargeKeys, LargeValues, cancel);
-        var reads = Loads(stores, Reads, $"{LargeValues} --keys {LargeKeys} --mix get");
-        await foreach (var sample in WarmUpAndAlternate(env, reads, cancel)) yield return sample;
-    }
-
-    private static async IAsyncEnumerable<Sample> CountBytes(
-        BenchEnvironment env, List<PeerStore> stores, int keys, [EnumeratorCancellation] CancellationToken cancel)
-    {
-        var rows = ByteRows.Where(r => env.Peers.Rows.Contains(r.Row)).ToList();
-        if (rows.Count == 0 || WriteMeter.DeviceOf(env) is not { } device) yield break;
-        await WriteMeter.Settle(stores, cancel);
-        // MongoDB writes even when it is idle, so it is measured and stopped first.
-        foreach (var store in Enumerable.Reverse(stores).OrderBy(static s => s.Name != Mongo).ToList())
-        {
-            var meter = new WriteMeter(device, store);
-            foreach (var (row, options) in Rotation.Of(rows, env.Turns))
-            {
-                var (name, puts) = (SampleName(row, store.Name), $"{SmallValues} --keys {keys} --mix put {options}");
-                yield return await meter.Measure(() => store.Measure(name, puts, cancel), cancel);
-            }
-
-            await Stop(stores, store);
-        }
-    }
-
-    private static ValueTask Stop(List<PeerStore> stores, PeerStore store)
-    {
-        stores.Remove(store);
-        return store.DisposeAsync();
     }
 
     private sealed record StoreLoad(PeerStore Store, string Row, string Options);

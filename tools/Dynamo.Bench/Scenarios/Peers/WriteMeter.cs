@@ -8,7 +8,7 @@ namespace Dynamo.Bench.Scenarios.Peers;
 /// Counts the bytes that a store writes to its block device from one settled state to the next, so that deferred writes
 /// are charged to the load that caused them.
 /// </summary>
-internal sealed class WriteMeter(BlockDevice device, PeerStore store)
+internal sealed class WriteMeter(BlockDevice device, NodeFleet fleet)
 {
     /// <summary>The name of the metric: KB (1,024 bytes) written per put and replica.</summary>
     public const string KilobytesPerPut = "kb_per_put_and_replica";
@@ -19,11 +19,12 @@ internal sealed class WriteMeter(BlockDevice device, PeerStore store)
     /// <summary>The time without writes after which a Dynamo.Akka node has begun to checkpoint its log.</summary>
     public static readonly TimeSpan IdleCheckpointDelay = TimeSpan.FromSeconds(11);
 
+    private const int Replicas = 3;
     private const long QuietBytes = 256 << 10;
     private static readonly TimeSpan QuietTimeout = TimeSpan.FromMinutes(1);
 
     // Null until the first load has shown whether the store writes anything once it has been idle for that long.
-    private bool? _checkpointsWhenIdle = store.IsDynamo ? null : false;
+    private bool? _checkpointsWhenIdle;
 
     /// <summary>Returns the device that holds the run's data, or null if its writes cannot be counted.</summary>
     public static BlockDevice? DeviceOf(BenchEnvironment env) =>
@@ -34,12 +35,11 @@ internal sealed class WriteMeter(BlockDevice device, PeerStore store)
         ? [$"bytes written, because counting them requires Linux and a --data directory on a block device."]
         : [];
 
-    /// <summary>Lets stores write everything that they have deferred, before the first measurement.</summary>
-    public static async Task Settle(IReadOnlyList<PeerStore> stores, CancellationToken cancel)
+    /// <summary>Lets clusters write everything that they have deferred, before the first measurement.</summary>
+    public static async Task Settle(IEnumerable<NodeFleet> fleets, CancellationToken cancel)
     {
-        foreach (var store in stores.OrderByDescending(static s => s.IsDynamo)) await store.Checkpoint(cancel);
-        if (stores.Any(static s => s.IsDynamo)) await Task.Delay(IdleCheckpointDelay, cancel);
-        foreach (var store in stores) await store.Servers.WhenIdle(cancel);
+        await Task.Delay(IdleCheckpointDelay, cancel);
+        foreach (var fleet in fleets) await fleet.WhenIdle(cancel);
     }
 
     /// <summary>Runs a load of puts on a settled store, settles it again, and adds the bytes to the sample.</summary>
@@ -50,7 +50,6 @@ internal sealed class WriteMeter(BlockDevice device, PeerStore store)
         var sample = await load();
         var ended = Stopwatch.GetTimestamp();
         var afterLoad = device.SyncAndCount();
-        await store.Checkpoint(cancel);
         var after = await CountWhenQuiet(cancel);
         if (_checkpointsWhenIdle is not false)
         {
@@ -66,7 +65,7 @@ internal sealed class WriteMeter(BlockDevice device, PeerStore store)
         return puts == 0 ? sample : sample.With(
             (KilobytesPerPut, PerPut(after - before)), (DeferredKilobytesPerPut, PerPut(after - afterLoad)));
 
-        double PerPut(long bytes) => bytes / 1024.0 / puts / PeerStore.Replicas;
+        double PerPut(long bytes) => bytes / 1024.0 / puts / Replicas;
     }
 
     private async Task<long> CountWhenQuiet(CancellationToken cancel)
@@ -75,12 +74,12 @@ internal sealed class WriteMeter(BlockDevice device, PeerStore store)
         var count = device.SyncAndCount();
         while (Stopwatch.GetElapsedTime(began) < QuietTimeout)
         {
-            var isBusy = await store.Servers.IsBusy(cancel);
+            var isBusy = await fleet.IsBusy(cancel);
             (var previous, count) = (count, device.SyncAndCount());
             if (!isBusy && count - previous < QuietBytes) return count;
         }
 
         throw new BenchException(
-            $"{store.Name} or its disk was still busy a minute after the load. Stop other programs that use the disk.");
+            "The nodes or their disk were still busy a minute after the load. Stop other programs that use the disk.");
     }
 }

@@ -14,7 +14,7 @@ internal static class Pgvector
     public static async IAsyncEnumerable<Sample> Measure(
         BenchEnvironment env, VectorSet set, int[][] expected, [EnumeratorCancellation] CancellationToken cancel)
     {
-        await using var server = await PostgresCluster.StartAlone(
+        await using var server = await PostgresCluster.Start(
             env, ["shared_buffers=2GB", "maintenance_work_mem=1GB", "max_wal_size=4GB"], cancel);
         var rows = Path.Combine(env.Data, "items.tsv");
         await File.WriteAllLinesAsync(

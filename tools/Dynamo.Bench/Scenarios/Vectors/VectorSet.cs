@@ -7,7 +7,6 @@ namespace Dynamo.Bench.Scenarios.Vectors;
 /// <summary>The items and queries of a benchmark, and the exact results.</summary>
 internal sealed record VectorSet(float[][] Items, float[][] Queries)
 {
-    public const string Cosine = "COSINE", Euclidean = "EUCLIDEAN", DotProduct = "DOT_PRODUCT";
 
     /// <summary>The number of results, and of values of the filter attribute.</summary>
     public const int TopK = 10, Tags = 1000;
@@ -31,9 +30,9 @@ internal sealed record VectorSet(float[][] Items, float[][] Queries)
     {
         var all = env.Vectors is { } file
             ? ReadFvecs(file)
-            : Clustered((env.Peers.Keys ?? defaultCount) + QueryCount, noise);
+            : Clustered((env.Keys ?? defaultCount) + QueryCount, noise);
         var (real, random) = (all[..^QueryCount], new Random(1));
-        var items = Enumerable.Range(0, env.Peers.Keys ?? defaultCount)
+        var items = Enumerable.Range(0, env.Keys ?? defaultCount)
             .Select(i => i < real.Length ? real[i] : Blend());
         return new VectorSet([.. items], all[^QueryCount..]);
 
@@ -47,18 +46,12 @@ internal sealed record VectorSet(float[][] Items, float[][] Queries)
     public static string Join(string separator, float[] vector) =>
         string.Join(separator, vector.Select(static x => x.ToString(CultureInfo.InvariantCulture)));
 
-    /// <summary>Returns the nearest items of each query. With a filter, query n takes the items with tag n.</summary>
-    public int[][] Nearest(string function, bool isFiltered = false)
+    /// <summary>Returns the nearest items of each query, by cosine.</summary>
+    public int[][] Nearest()
     {
         var squares = Array.ConvertAll(Items, static item => Dot(item, item));
-        return [.. Queries.Select((query, n) => Enumerable.Range(0, Items.Length)
-            .Where(i => !isFiltered || i % Tags == n)
-            .OrderBy(i => function switch
-            {
-                Cosine => -Dot(query, Items[i]) / Math.Sqrt(squares[i]),
-                Euclidean => squares[i] - (2 * Dot(query, Items[i])),
-                _ => -Dot(query, Items[i]),
-            }).Take(TopK).ToArray())];
+        return [.. Queries.Select(query => Enumerable.Range(0, Items.Length)
+            .OrderBy(i => -Dot(query, Items[i]) / Math.Sqrt(squares[i])).Take(TopK).ToArray())];
     }
 
     private static double Dot(float[] x, float[] y)

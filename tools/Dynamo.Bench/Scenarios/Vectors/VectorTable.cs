@@ -9,7 +9,7 @@ using Dynamo.Chaos.Tables;
 
 namespace Dynamo.Bench.Scenarios.Vectors;
 
-/// <summary>A table with a set's items, and with indexes that are named after their distance functions.</summary>
+/// <summary>A table with a set's items and a vector index.</summary>
 internal sealed class VectorTable(NodeFleet fleet, HttpCalls calls, VectorSet set)
 {
     private const string Name = "'TableName':'vectors'";
@@ -18,18 +18,15 @@ internal sealed class VectorTable(NodeFleet fleet, HttpCalls calls, VectorSet se
     private readonly string[] _queries = Array.ConvertAll(set.Queries, ListOf);
 
     /// <summary>Creates and fills the table. The requests are prepared before the clock starts.</summary>
-    public async Task<Sample> Load(string name, params string[] functions)
+    public async Task<Sample> Load(string name)
     {
-        var indexes = functions.Select(function => $$"""
-            {'IndexName':'{{function}}','DistanceFunction':'{{function}}','Dimensions':{{set.Dimensions}},
-             'VectorAttribute':{'AttributeName':'e'},'Projection':{'ProjectionType':'ALL'},
-             'SearchSchema':[{'AttributeName':'tag','SearchSchemaElementType':'INLINE_FILTER'}]}
-            """);
         await calls.Call("CreateTable", $$"""
             {{Name}},'BillingMode':'PAY_PER_REQUEST','KeySchema':[{'AttributeName':'pk','KeyType':'HASH'}],
-            'VectorIndexes':[{{string.Join(',', indexes)}}],
-            'AttributeDefinitions':[{'AttributeName':'pk','AttributeType':'N'}
-              {{(functions.Length > 0 ? ",{'AttributeName':'tag','AttributeType':'N'}" : "")}}]
+            'VectorIndexes':[{'IndexName':'cosine','DistanceFunction':'COSINE','Dimensions':{{set.Dimensions}},
+              'VectorAttribute':{'AttributeName':'e'},'Projection':{'ProjectionType':'ALL'},
+              'SearchSchema':[{'AttributeName':'tag','SearchSchemaElementType':'INLINE_FILTER'}]}],
+            'AttributeDefinitions':[{'AttributeName':'pk','AttributeType':'N'},
+              {'AttributeName':'tag','AttributeType':'N'}]
             """);
         var batches = Enumerable.Range(0, set.Items.Length).Chunk(BatchSize).AsParallel().Select(BatchOf).ToArray();
         var (clock, cpu) = (Stopwatch.StartNew(), fleet.Processor);
@@ -40,13 +37,13 @@ internal sealed class VectorTable(NodeFleet fleet, HttpCalls calls, VectorSet se
     }
 
     /// <summary>Runs each query once, one at a time.</summary>
-    public async Task<List<SearchResult>> SearchAll(string function, bool isFiltered = false)
+    public async Task<List<SearchResult>> SearchAll()
     {
         List<SearchResult> results = [];
         for (var query = 0; query < _queries.Length; query++)
         {
             var clock = Stopwatch.StartNew();
-            var body = await calls.Insist(node => Search(node, function, query, isFiltered));
+            var body = await calls.Insist(node => Search(node, query));
             var items = JsonElement.Parse(body).GetProperty("SearchResults").EnumerateArray()
                 .Select(static found => found.GetProperty("Item").GetProperty("pk").GetProperty("N").GetString()!);
             results.Add(new SearchResult(
@@ -57,21 +54,9 @@ internal sealed class VectorTable(NodeFleet fleet, HttpCalls calls, VectorSet se
         return results;
     }
 
-    public HttpRequestMessage Search(Uri node, string function, int query, bool isFiltered = false)
-    {
-        var filter = $",'SearchConditionExpression':'tag = :t','ExpressionAttributeValues':{{':t':{{'N':'{query}'}}}}";
-        return RawRequest.Call(node, "SearchVectors", Body(
-            $"{Name},'IndexName':'{function}','TopK':{VectorSet.TopK},'SearchVector':{_queries[query]}"
-            + (isFiltered ? filter : "")));
-    }
-
-    public byte[] PutOf(int item) => Body($"{Name},{ItemOf(item)}");
-
-    public static byte[] BatchGetOf(int count)
-    {
-        var keys = Enumerable.Range(0, count).Select(static item => $"{{'pk':{{'N':'{item}'}}}}");
-        return Body($"'RequestItems':{{'vectors':{{'Keys':[{string.Join(',', keys)}]}}}}");
-    }
+    public HttpRequestMessage Search(Uri node, int query) => RawRequest.Call(
+        node, "SearchVectors",
+        Body($"{Name},'IndexName':'cosine','TopK':{VectorSet.TopK},'SearchVector':{_queries[query]}"));
 
     private static byte[] Body(string members) => Encoding.UTF8.GetBytes($"{{{members}}}".Replace('\'', '"'));
 
@@ -88,7 +73,6 @@ internal sealed class VectorTable(NodeFleet fleet, HttpCalls calls, VectorSet se
 /// <summary>The items that a search has returned, and its latency.</summary>
 internal sealed record SearchResult(int[] Items, double Milliseconds)
 {
-    public const string Median = "p50_ms", Misses = "missed_share";
 
     /// <summary>Returns the latency and recall of the first queries.</summary>
     public static Sample Summarize(string name, List<SearchResult> results, int[][] expected)
@@ -96,7 +80,6 @@ internal sealed record SearchResult(int[] Items, double Milliseconds)
         var times = results.Select(static result => result.Milliseconds).Order().ToList();
         var recall = results.Zip(expected)
             .Average(static pair => pair.Second.Intersect(pair.First.Items).Count() / (double)pair.Second.Length);
-        return new Sample(
-            name, (Median, times[times.Count / 2]), ("max_ms", times[^1]), ("recall", recall), (Misses, 1 - recall));
+        return new Sample(name, (Sample.P50, times[times.Count / 2]), ("max_ms", times[^1]), ("recall", recall));
     }
 }

@@ -1,7 +1,7 @@
 using Etcdserverpb;
 using Grpc.Net.Client;
 
-namespace Dynamo.Actors.Benchmarks;
+namespace Dynamo.Actors.Benchmarks.Peers;
 
 /// <summary>One multiplexed gRPC connection to each member of an etcd cluster.</summary>
 internal sealed class EtcdConnections(string[] urls) : IDisposable

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Dynamo.Actors.Benchmarks.Peers;
+namespace Dynamo.Actors.Benchmarks.Load;
 
 /// <summary>Retries unmeasured requests while a cluster starts.</summary>
 internal static class Retry
