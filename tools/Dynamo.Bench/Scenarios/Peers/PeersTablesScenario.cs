@@ -13,7 +13,8 @@ namespace Dynamo.Bench.Scenarios.Peers;
 internal static partial class PeersTablesScenario
 {
     public const string Name = "peers-tables";
-    private const string Plain = "plain-table", Full = "full-table", Get = "get", Query = "query", Cores = "cores";
+    private const string Plain = "plain-table", Full = "full-table", Cores = "cores";
+    private const string Get = "get-item", Query = "query";
     private const int Nodes = 3, DefaultItems = 20_000, InFlight = 64, SlaRate = 500;
 
     private static readonly TableWorkload[] Tables =
