@@ -125,9 +125,6 @@ internal sealed class NamespaceTestbed : Testbed
 
     public override SocketsHttpHandler HttpHandler() => NamespaceThread.HttpHandler(Clients);
 
-    /// <summary>Creates an HTTP handler that connects from a node's namespace.</summary>
-    public SocketsHttpHandler HttpHandler(int node) => NamespaceThread.HttpHandler(_names[node]);
-
     /// <summary>Creates an unconnected socket in the clients' namespace.</summary>
     public Socket ClientSocket() => NamespaceThread.TcpSocket(Clients);
 
