@@ -18,6 +18,11 @@ public class SickNodeDrillTests
     internal void Every_partition_regains_its_replicas(Fault first, Return comeback, Fault second) =>
         Assert.Null(Drill(seed: 1, first, comeback, second, HealingRule.None));
 
+    // In this run, the member's partitions are far above the mean size.
+    [Fact]
+    public void A_return_needs_room_for_what_the_fallbacks_hold() =>
+        Assert.Null(Drill(seed: 111, Fault.Death, Return.WithoutRoom, Fault.Death, HealingRule.None));
+
     [Theory]
     [InlineData(HealingRule.AddUpUnfitTime, Fault.CrashLoop, Return.Never, "lack working replicas")]
     [InlineData(HealingRule.ReturnNeedsRoom, Fault.Death, Return.WithoutRoom, "lost a working replica")]

@@ -50,6 +50,24 @@ internal static class HealingCodec
         to.Bool(notice.WantsReply);
     }
 
+    public static void Write(WireWriter to, FallbackSizes sizes)
+    {
+        to.Count(sizes.Members.Length);
+        foreach (var (node, bytes) in sizes.Members)
+        {
+            to.Text(node.Name);
+            to.Signed(bytes);
+        }
+    }
+
+    public static FallbackSizes ReadSizes(ref WireReader from)
+    {
+        var members = ImmutableArray.CreateBuilder<FallbackSize>();
+        for (var left = from.Count(MaxNodes); left > 0 && !from.Failed; left--)
+            members.Add(new FallbackSize(from.Node(), from.Signed()));
+        return new FallbackSizes(members.DrainToImmutable());
+    }
+
     public static FitnessNotice ReadNotice(ref WireReader from) =>
         new(from.Bool(), new TimeSpan(from.Signed()), from.Bool());
 

@@ -43,9 +43,17 @@ internal sealed record FitnessNotice(bool IsFit, TimeSpan FitFor, bool WantsRepl
     public const int Level = 12;
 }
 
+/// <summary>The size of the partitions that the sender holds in place of each listed member.</summary>
+/// <remarks>It precedes a <see cref="HealingReport"/>, from <see cref="FitnessNotice.Level"/>.</remarks>
+internal sealed record FallbackSizes(ImmutableArray<FallbackSize> Members) : Message;
+
+internal readonly record struct FallbackSize(NodeId Node, long Bytes);
+
 /// <summary>The local voter's tally for each member of an out set, in the same order.</summary>
 internal sealed record VotesTallied(RegisterStamp Stamp, ImmutableArray<VoteTally> Tallies) : Message
 {
     /// <summary>The size of the partitions that the node keeps as a former fallback.</summary>
     public long KeptBytes { get; init; }
+
+    public FallbackSizes Held { get; init; } = new([]);
 }

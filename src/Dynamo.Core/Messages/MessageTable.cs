@@ -180,6 +180,7 @@ internal static class MessageTable
         HealingGossip => new(Tag.HealingGossip, OutSet.Level, To.Membership),
         HealingReport => new(Tag.HealingReport, OutSet.Level, To.Membership),
         FitnessNotice => new(Tag.FitnessNotice, FitnessNotice.Level, To.Membership),
+        FallbackSizes => new(Tag.FallbackSizes, FitnessNotice.Level, To.Membership),
         GainsHeld or StoreFilled or RequestsEnded or VotesTallied => new(NodeLocal, 0, To.Membership),
         DropRows m => new(NodeLocal, 0, To.Replica, None, m.Partition),
         _ => throw new UnreachableException($"{message.GetType().Name} has no entry in {nameof(MessageTable)}."),

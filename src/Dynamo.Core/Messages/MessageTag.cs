@@ -113,6 +113,7 @@ internal enum MessageTag : byte
     HealingGossip = 213,
     HealingReport = 214,
     FitnessNotice = 215,
+    FallbackSizes = 216,
     RangeCheck = 220,
     RangeCheckReply = 221,
     CopyGet = 230,

@@ -241,6 +241,9 @@ public static partial class WireCodec
             case FitnessNotice m:
                 HealingCodec.Write(to, m);
                 break;
+            case FallbackSizes m:
+                HealingCodec.Write(to, m);
+                break;
             case DiskNotice m:
                 to.Bool(m.IsLow);
                 break;
@@ -377,6 +380,7 @@ public static partial class WireCodec
             MessageTag.HealingGossip => HealingCodec.ReadGossip(ref from),
             MessageTag.HealingReport => HealingCodec.ReadReport(ref from),
             MessageTag.FitnessNotice => HealingCodec.ReadNotice(ref from),
+            MessageTag.FallbackSizes => HealingCodec.ReadSizes(ref from),
             MessageTag.DiskNotice => new DiskNotice(from.Bool()),
             MessageTag.CopyGet => ReadCopyGet(ref from),
             MessageTag.CopyGetReply => ReadCopyPage(ref from),

@@ -145,7 +145,8 @@ internal sealed class ClusterViewManager : INodeMachine
             case MessageRoom.Membership when message is DurabilityReply reply:
                 foreach (var creation in _creations) creation.OnReply(from, reply);
                 break;
-            case MessageRoom.Membership when message is HealingGossip or HealingReport or FitnessNotice or VotesTallied:
+            case MessageRoom.Membership
+                when message is HealingGossip or HealingReport or FitnessNotice or FallbackSizes or VotesTallied:
                 _healer.OnMessage(from, message, now, effects);
                 break;
             case MessageRoom.Membership when message is StoreFilled && _gossip.IsRefreshing:

@@ -76,7 +76,7 @@ public class WireTagTests
             + " VersionAgeGet=195 VersionAgeReply=196"
             + " PropertySync=200 PropertySyncReply=201"
             + " NodeStopping=210 NodeStoppingReply=211 DiskNotice=212 HealingGossip=213 HealingReport=214"
-            + " FitnessNotice=215"
+            + " FitnessNotice=215 FallbackSizes=216"
             + " RangeCheck=220 RangeCheckReply=221"
             + " CopyGet=230 CopyGetReply=231"
             + " BulkVote=235 PublishChanges=240 ClearChanges=241 ClearChangesReply=242"

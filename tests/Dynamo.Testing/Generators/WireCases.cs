@@ -61,6 +61,7 @@ internal static class WireCases
         r => new NodeStoppingReply(r.Chance(0.5)),
         r => new DiskNotice(r.Chance(0.5)),
         r => new FitnessNotice(r.Chance(0.5), TimeSpan.FromSeconds(r.Below(9_999)), r.Chance(0.5)),
+        r => new FallbackSizes(Any.Many(r, 3, static e => new FallbackSize(Any.Node(e), e.Below(1 << 30)))),
         Registers,
         r => new HealingReport(
             Registers(r), r.Chance(0.5), (long)r.Next(), r.Below(1 << 30),

@@ -80,8 +80,17 @@ internal sealed class GroupGauge(ConsensusNode node, GroupTable groups) : Consen
             AreBack: groups.IsLoaded && member.IsReturning && Node.IsReachable(member.Node)
                 && !groups.All.Any(group => group.Awaits(member.Node))));
         var sizes = Node.Store.Sizes();
-        var kept = groups.All.Where(static group => group.IsRetiredFallback).Select(static group => group.Id.Partition)
-            .Distinct().Sum(partition => sizes?.GetValueOrDefault(partition).Bytes ?? 0);
-        Node.Send(Node.Self, new VotesTallied(set.Stamp, [.. tallies]) { KeptBytes = kept });
+        var held = set.Members.Select(m => new FallbackSize(m.Node, SizeOf(group => group.SubstitutesFor(m.Node))));
+        Node.Send(Node.Self, new VotesTallied(set.Stamp, [.. tallies])
+        {
+            KeptBytes = SizeOf(static group => group.IsRetiredFallback),
+            Held = new FallbackSizes([.. held]),
+        });
+
+        // The sizes grow without any change of a group.
+        WakeBy(Node.Now + HealingTimes.Interval(Node.Settings));
+
+        long SizeOf(Func<ConsensusGroup, bool> counts) => sizes is null ? 0 : groups.All.Where(counts)
+            .Select(static group => group.Id.Partition).Distinct().Sum(p => sizes.GetValueOrDefault(p).Bytes);
     }
 }

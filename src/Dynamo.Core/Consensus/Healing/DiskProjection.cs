@@ -25,7 +25,9 @@ internal sealed class DiskProjection(ClusterView view, SurveyEvidence evidence)
     public bool IsFull(NodeId node) => evidence.ReportOf(node)?.Room < _largestBytes;
 
     /// <summary>Returns whether a listed member has room for the part of its share that it does not store.</summary>
+    /// <remarks>The mean covers the fallbacks that have not reported their sizes.</remarks>
     public bool HasRoomToReturn(NodeId node) => evidence.ReportOf(node) is { } report && !IsFull(node)
+        && report.Room >= evidence.BytesHeldFor(node)
         && report.Room >= (_meanBytes - report.PartitionBytes) * CountOwned(view, node);
 
     /// <summary>Returns the fallbacks that lack the room for the moves of a set which are not complete.</summary>

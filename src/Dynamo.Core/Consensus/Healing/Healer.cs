@@ -12,6 +12,7 @@ internal sealed class Healer(NodeId self, INodeStore store, NodeSettings setting
     public const string Component = "healing";
 
     private readonly HealingRegisters _registers = new(store, settings, hasVoterId);
+    private readonly Dictionary<NodeId, FallbackSizes> _held = [];
     private readonly List<PendingPause> _pauses = [];
     private (RequestId Id, SortedDictionary<NodeId, HealingReport> Reports)? _survey;
     private ImmutableArray<HealthFinding> _findings = [];
@@ -59,13 +60,17 @@ internal sealed class Healer(NodeId self, INodeStore store, NodeSettings setting
         {
             case VotesTallied tallied:
                 _tallied = tallied;
+                _held[self] = tallied.Held;
+                break;
+            case FallbackSizes sizes when _view.Peers.Contains(from):
+                _held[from] = sizes;
                 break;
             case FitnessNotice notice:
                 Fitness.OnNotice(from, notice, effects);
                 break;
             case HealingGossip gossip when IsEnabled && _view.Peers.Contains(from):
                 _registers.Merge(gossip.Out, gossip.Pause, now, effects);
-                if (gossip.Id != RequestId.None) effects.Send(from, CreateReport(gossip.Id));
+                if (gossip.Id != RequestId.None) Respond(from, gossip.Id, effects);
                 break;
             case HealingReport report when IsEnabled && _view.Peers.Contains(from):
                 OnReport(from, report, now, effects);
@@ -89,6 +94,12 @@ internal sealed class Healer(NodeId self, INodeStore store, NodeSettings setting
         _registers.Merge(Out, new HealingPause(_registers.Pause.Stamp.Next(self, now), until), now, effects);
         _pauses.Add(new PendingPause(id, _registers.Pause, now + settings.RequestTimeout + settings.PingEvery, []));
         Broadcast(id, effects);
+    }
+
+    private void Respond(NodeId to, RequestId id, Effects effects)
+    {
+        if (_view.FormatLevel >= FitnessNotice.Level && _tallied?.Stamp == Out.Stamp) effects.Send(to, _tallied.Held);
+        effects.Send(to, CreateReport(id));
     }
 
     private void OnReport(NodeId from, HealingReport report, Instant now, Effects effects)
@@ -128,7 +139,7 @@ internal sealed class Healer(NodeId self, INodeStore store, NodeSettings setting
         if (_survey is not var (id, reports)) return;
         _survey = null;
         reports[self] = CreateReport(id);
-        var survey = new HealingSurvey(_view, settings, Out, new SurveyEvidence(reports))
+        var survey = new HealingSurvey(_view, settings, Out, new SurveyEvidence(reports, _held))
         {
             IsPaused = now < _registers.Pause.Until,
             HasJustFailed = Fitness.HasJustFailed,

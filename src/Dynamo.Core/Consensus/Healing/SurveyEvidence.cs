@@ -1,7 +1,10 @@
 namespace Dynamo.Core;
 
 /// <summary>The reports of one survey, and what they show about each member.</summary>
-internal sealed class SurveyEvidence(SortedDictionary<NodeId, HealingReport> reports)
+/// <param name="reports">The reports, by sender.</param>
+/// <param name="held">The latest sizes from each node, which may be those of an earlier survey.</param>
+internal sealed class SurveyEvidence(
+    SortedDictionary<NodeId, HealingReport> reports, IReadOnlyDictionary<NodeId, FallbackSizes> held)
 {
     public IEnumerable<NodeId> Respondents => reports.Keys;
 
@@ -22,6 +25,10 @@ internal sealed class SurveyEvidence(SortedDictionary<NodeId, HealingReport> rep
 
     /// <summary>Returns the number of groups in which a fallback is active in place of a member.</summary>
     public int CountSubstituted(NodeId node) => On(node).Sum(static evidence => evidence.Votes.Substituted);
+
+    /// <summary>Returns the size of the partitions that fallbacks are known to hold in place of a member.</summary>
+    public long BytesHeldFor(NodeId node) => reports.Keys.SelectMany(key => held.GetValueOrDefault(key)?.Members ?? [])
+        .Where(size => size.Node == node).Sum(static size => size.Bytes);
 
     /// <summary>Returns whether a witness knows the set, and has no group that must move back to a member.</summary>
     public bool ConfirmsReturn(NodeId witness, NodeId node, OutSet set) => ReportOf(witness) is { } report
