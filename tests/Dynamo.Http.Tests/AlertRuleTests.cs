@@ -87,7 +87,8 @@ public sealed class AlertRuleTests : IAsyncLifetime, IDisposable
         {
             lines = (await _http.GetStringAsync(new Uri($"{_cluster[node].Url}/metrics"))).Split('\n');
             return lines.Contains(sample) && lines.Contains("dynamo_consistent_groups_unsettled 0")
-                && lines.Count(static line => line.StartsWith("dynamo_health_findings")) == (hasFinding ? 1 : 0);
+                && lines.Count(static line => line.StartsWith("dynamo_health_findings", StringComparison.Ordinal))
+                    == (hasFinding ? 1 : 0);
         });
         return [.. lines.Where(static line => line is not ("" or ['#', ..]))];
     }
