@@ -33,6 +33,10 @@ public sealed record DynamoActorOptions
     /// <summary>The cross-cluster link to create; null for none.</summary>
     internal LinkSetting? Link { get; init; }
 
+    /// <summary>Whether <c>dynamo up</c> or <c>dynamo local</c> has started the node.</summary>
+    /// <inheritdoc cref="Platform.DevelopmentNode" path="/remarks"/>
+    internal bool IsDevelopment { get; init; }
+
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <inheritdoc cref="ClusterFormation.MajorityWait"/>

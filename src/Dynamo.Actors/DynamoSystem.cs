@@ -89,6 +89,8 @@ public sealed partial class DynamoSystem
         // A host that supplies its own engine bypasses the configuration, where this is otherwise detected.
         if (store.UnsyncedSetting is { } unsynced && options.Settings.UnsyncedSetting is null)
             options = options with { Settings = options.Settings with { UnsyncedSetting = unsynced } };
+        if (options.IsDevelopment && store is MemoryEngine)
+            options = options with { Settings = options.Settings with { UnsyncedSetting = null } };
         // Loading an extension adds to the system's settings without a lock, so concurrent loads can lose defaults.
         _ = ClusterClientReceptionist.Get(system);
         var clock = new NodeClock(options.Time);

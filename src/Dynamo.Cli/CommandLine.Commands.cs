@@ -9,6 +9,7 @@ internal static partial class CommandLine
     private static Command[] Commands(Session session) =>
     [
         UpCommand.Create(session),
+        LocalCommand.Create(),
         GetCommand.Create(session),
         PutCommand.Create(session),
         DeleteCommand.Create(session),

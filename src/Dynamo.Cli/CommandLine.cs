@@ -14,6 +14,7 @@ internal static partial class CommandLine
     private const string Details = """
         Getting started:
           dynamo up                                     start three local nodes; leave it running
+          dynamo local                                  start only a DynamoDB endpoint, for tests
           dynamo put carts alice "milk, bread"          store a value under bucket carts, key alice
           dynamo get carts alice                        read it back
           dynamo counter visits home --add 1            increment a counter

@@ -242,7 +242,7 @@ public sealed partial class EmbeddedCluster : IAsyncDisposable
         if (_options.HttpPort is not null && member.Url.Length == 0)
             await member.Serve(NextPort(ref _nextPort), NextRiakPort(), _options, Region).ConfigureAwait(false);
         if (_options.DynamoDbPort is not null && member.DynamoDbUrl.Length == 0)
-            await member.ServeDynamoDb(NextPort(ref _nextDynamoDbPort), _options, Region, isDynamoDbOptional)
+            await member.ServeDynamoDb(NextPort(ref _nextDynamoDbPort), _options, Region, _controls, isDynamoDbOptional)
                 .ConfigureAwait(false);
     }
 

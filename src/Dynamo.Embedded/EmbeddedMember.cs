@@ -210,13 +210,14 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
         if (riakPort is { } at) _riak = await DynamoRiak.StartAsync(_port, httpOptions with { Port = at }).ConfigureAwait(false);
     }
 
-    internal async Task ServeDynamoDb(int port, EmbeddedOptions options, Region region, bool isOptional)
+    internal async Task ServeDynamoDb(
+        int port, EmbeddedOptions options, Region region, TestControls controls, bool isOptional)
     {
         try
         {
             var withoutPort = _dynamoDb;
             _port.TableApi = _dynamoDb = await DynamoDbServer.StartAsync(
-                _port, HttpOptionsOf(port, options), options.DynamoDbAccessKeys, options.Settings, region)
+                _port, HttpOptionsOf(port, options), options.DynamoDbAccessKeys, options.Settings, region, Prepare)
                 .ConfigureAwait(false);
             if (withoutPort is not null) await withoutPort.DisposeAsync().ConfigureAwait(false);
         }
@@ -224,6 +225,13 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
         {
             var message = $"{fault.Message} {Name} does not serve the DynamoDB API.";
             options.Log?.Invoke(new NodeEvent(EventLevel.Warning, EventNames.HttpFault, "dynamo.http", message));
+        }
+
+        Task Prepare(DynamoDbService service)
+        {
+            service.Controls = controls;
+            service.Store.Limits = new() { ExpiresPromptly = options.ExpiresPromptly };
+            return Task.CompletedTask;
         }
     }
 

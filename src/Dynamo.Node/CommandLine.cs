@@ -16,6 +16,7 @@ internal sealed record CommandLine(string? Config, IReadOnlyList<string> Assignm
           --reference     print every setting with its unit, range and default
           --service LOG   run as a Windows service that logs to the file LOG; see docs/operations/windows.md
 
+        For a DynamoDB endpoint for development and tests, see 'dynamo-node local --help'.
         SIGHUP reloads credentials and some other settings from FILE; see docs/operations/reload.md.
         Set OTEL_EXPORTER_OTLP_ENDPOINT to export traces; see docs/reference/traces.md.
 
@@ -28,6 +29,7 @@ internal sealed record CommandLine(string? Config, IReadOnlyList<string> Assignm
         A node must be configured with its name and its cluster. To get started:
 
           dynamo up                               a whole cluster on this machine; from a checkout: ./build.sh up
+          dynamo-node local                       a DynamoDB endpoint for development and tests
           dynamo-node --config config/node.conf   one node; the file explains the settings that every node needs
           dynamo-node --help                      all options
 

@@ -42,6 +42,9 @@ public sealed class HostedNode : IAsyncDisposable
     private readonly List<HttpPeer> _peers = [];
     private int _disposed;
 
+    // The preparation of the tables in 'dynamo local', which has no HTTP port; null in any other node.
+    private Func<DynamoDbService, Task>? _prepareLocal;
+
     private HostedNode(NodeConfig config, Action<NodeEvent>? log, bool reloads)
     {
         if (reloads)
@@ -113,7 +116,16 @@ public sealed class HostedNode : IAsyncDisposable
     internal static async Task<HostedNode> StartAsync(NodeConfig config, Action<NodeEvent>? log, bool reloads)
     {
         ArgumentNullException.ThrowIfNull(config);
-        var node = new HostedNode(config, log, reloads);
+        return await Started(new HostedNode(config, log, reloads)).ConfigureAwait(false);
+    }
+
+    /// <summary>Starts the node of <see cref="LocalNode"/>.</summary>
+    internal static Task<HostedNode> StartLocal(
+        NodeConfig config, Action<NodeEvent> log, Func<DynamoDbService, Task> prepare) =>
+        Started(new HostedNode(config, log, reloads: false) { _prepareLocal = prepare });
+
+    private static async Task<HostedNode> Started(HostedNode node)
+    {
         try
         {
             await node.Start().ConfigureAwait(false);
@@ -197,13 +209,16 @@ public sealed class HostedNode : IAsyncDisposable
             MaxValueBytes = _config.Node.Settings.MaxValueBytes,
             Log = new HttpLog(nodeEvent => Actors.Say(nodeEvent)),
         };
+        var hasHttp = _prepareLocal is null;
         string[] warnings =
-            [_config.Exposure(), options.Warning, DynamoDbExposure(_config), .. _config.AccessKeyWarnings];
+        [
+            _config.Exposure(), hasHttp ? options.Warning : "", DynamoDbExposure(_config), .. _config.AccessKeyWarnings,
+        ];
         foreach (var warning in warnings)
             if (warning.Length > 0) Actors.Say(new NodeEvent(EventLevel.Warning, EventNames.Exposed, "dynamo.node", warning, ("node", Self)));
         foreach (var (file, message, _) in _config.TokenFileWarnings.Where(static warning => warning.IsPipe))
             Actors.Say(new NodeEvent(EventLevel.Warning, EventNames.TokenFileWarning, "dynamo.http", message, ("node", Self), ("file", file)));
-        _http = await DynamoHttp.StartAsync(port, options).ConfigureAwait(false);
+        if (hasHttp) _http = await DynamoHttp.StartAsync(port, options).ConfigureAwait(false);
         if (_config.RiakPort is { } riak) _riak = await DynamoRiak.StartAsync(port, options with { Port = riak }).ConfigureAwait(false);
         var region = new Region(_config.Region.Name);
         foreach (var peer in _config.Region.Peers)
@@ -216,12 +231,18 @@ public sealed class HostedNode : IAsyncDisposable
         port.TableApi = _dynamoDb = _config.DynamoDbPort is { } dynamoDb
             ? await DynamoDbServer.StartAsync(
                 port, options with { Port = dynamoDb }, [.. _config.DynamoDbAccessKeys.Select(AccessKeyOf)],
-                _config.Node.Settings, region).ConfigureAwait(false)
+                _config.Node.Settings, region, PrepareTables).ConfigureAwait(false)
             : DynamoDbServer.WithoutPort(port, options, _config.Node.Settings, region);
         _dynamoDb.Service.FreeDiskBytes = () => (_storage.Engine as IDiskReserve)?.MeasureHeadroom();
-        ConnectActorsToHttp();
+        if (hasHttp) ConnectActorsToHttp();
         port.IsListening = true;
         Ended = Supervise(port);
+    }
+
+    private Task PrepareTables(DynamoDbService service)
+    {
+        service.Store.Limits = new() { ExpiresPromptly = _config.Node.IsDevelopment };
+        return _prepareLocal?.Invoke(service) ?? Task.CompletedTask;
     }
 
     /// <summary>Returns a warning if the DynamoDB port is exposed without access keys or TLS; otherwise "".</summary>

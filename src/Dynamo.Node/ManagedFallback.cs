@@ -27,7 +27,7 @@ internal static partial class ManagedFallback
     {
         try
         {
-            return ReasonFor(CommandLine.Parse(args)) ?? "";
+            return args is [LocalNode.Verb, ..] ? "" : ReasonFor(CommandLine.Parse(args)) ?? "";
         }
         catch (Exception fault) when (fault
             is ConfigException or StorageOpenException or IOException or UnauthorizedAccessException)

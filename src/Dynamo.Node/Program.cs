@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Dynamo.Actors;
+using Dynamo.DynamoDb;
 using Dynamo.Http;
 using Dynamo.Node;
 using Dynamo.Platform;
@@ -19,11 +20,12 @@ using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
 
 var started = new TaskCompletionSource<HostedNode>(TaskCreationOptions.RunContinuationsAsynchronously);
-using var hangUp = Signals.OnHangUp(() => _ = Reload());
+using var hangUp = args is [LocalNode.Verb, ..] ? null : Signals.OnHangUp(() => _ = Reload());
 
 UnicodeConsole.Enable();
 try
 {
+    if (args is [LocalNode.Verb, .. var local]) return await LocalNode.Run(local, stop) ? clean : Terminated();
     var command = CommandLine.Parse(args);
     if (command.Help) return Print(CommandLine.HelpText);
     if (command.Reference) return Print(NodeConfig.Reference.TrimEnd());
@@ -42,6 +44,7 @@ async Task<int> Run(CommandLine command)
 {
     if (command is { Config: null, Assignments.Count: 0 }) return Fail(invalidConfig, CommandLine.FirstSteps);
     var config = NodeConfig.Load(command.Config, command.Assignments);
+    config = config with { Node = config.Node with { IsDevelopment = DevelopmentNode.IsThisProcess } };
     var self = config.Node.Self;
     if (command.Check) return await Check(config, command.Json);
     // Fail on a missing SQLite library before the data directory is touched.
@@ -56,7 +59,7 @@ async Task<int> Run(CommandLine command)
     ParentPipe.Watch(() => stop.TrySetResult());
     if (await Task.WhenAny(stop.Task, node.Ended) == node.Ended) await node.Ended;
     await node.Drain();
-    return stop.Task.IsCompleted ? clean : Fail(failed, "The actor system terminated unexpectedly.");
+    return stop.Task.IsCompleted ? clean : Terminated();
 }
 
 static async Task<int> Check(NodeConfig config, bool json)
@@ -86,10 +89,10 @@ void Stop(PosixSignalContext context)
 
 static int CodeOf(Exception fault) => fault switch
 {
-    ConfigException => invalidConfig,
+    ConfigException or SourceException => invalidConfig,
     PortException or HttpStartException => portInUse,
     StorageOpenException or DynamoStartException or IOException or UnauthorizedAccessException => folderUnusable,
-    NodeFailedException => fatalFault,
+    NodeFailedException or ApiException => fatalFault,
     _ => failed,
 };
 
@@ -100,5 +103,7 @@ static int End(TextWriter to, int code, string message)
 }
 
 static int Fail(int code, string message) => End(Console.Error, code, message);
+
+static int Terminated() => Fail(failed, "The actor system terminated unexpectedly.");
 
 static int Print(string message) => End(Console.Out, clean, message);

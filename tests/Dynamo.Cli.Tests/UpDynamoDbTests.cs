@@ -29,8 +29,8 @@ public sealed class UpDynamoDbTests : IDisposable
     }
 
     [Theory]
-    [InlineData("on", "must be off, or a port from 1 to 65534")]
-    [InlineData("0", "must be off, or a port")]
+    [InlineData("on", "must be off, or a port from 0 to 65534")]
+    [InlineData("-1", "must be off, or a port")]
     [InlineData("65535", "must be off, or a port")]
     [InlineData("8097", "already use port 8098")]
     [InlineData("8088", "already use port 8088")]
@@ -50,27 +50,37 @@ public sealed class UpDynamoDbTests : IDisposable
     }
 
     [Fact]
-    public async Task A_taken_port_is_reported_and_the_other_nodes_serve_the_API()
+    public void A_specified_port_that_is_taken_is_an_error()
     {
         var port = FreePorts.NextRow(2);
-        using var taken = new TcpListener(IPAddress.Loopback, port);
+        using var taken = new TcpListener(IPAddress.Loopback, port + 1);
         taken.Start();
-        var (text, error) = (new CapturedOutput(), new CapturedOutput());
-        var output = new UpOutput(new Terminal(text.Stream, error.Writer, interactive: false), json: false);
-        var options = DynamoDbOption.SkipTakenPorts(
-            Defaults with { Http = FreePorts.NextRow(2), HasRiak = false, Engine = "memory", DynamoDb = $"{port}" },
-            output);
-        using var stop = new CancellationTokenSource();
+        var output = new UpOutput(new Terminal(Stream.Null, TextWriter.Null, interactive: false), json: false);
 
-        var run = Task.Run(() => EmbeddedUp.Run(options, output, stop.Token));
-        await text.Until("ready:", run);
-        using var http = new HttpClient();
-        var health = await http.GetStringAsync(new Uri($"http://127.0.0.1:{port + 1}"));
-        await stop.CancelAsync();
+        var failure = Assert.Throws<CommandFailure>(
+            () => DynamoDbOption.SkipTakenPorts(Defaults with { DynamoDb = $"{port}" }, output));
 
-        Assert.Equal((0, "healthy: node2\n"), (await run, health));
-        Assert.Contains($"Port {port} is in use, so node1 starts without the DynamoDB API.", error.ToString());
-        Assert.Contains($"DynamoDB endpoints: http://127.0.0.1:{port + 1}\nready:", text.ToString());
-        Assert.DoesNotContain($"dynamo.dynamodb.port={port}", new NodeLaunch("/n.dll", options, 0).Arguments);
+        Assert.StartsWith($"Port {port + 1} is in use", failure.Message);
+    }
+
+    [Fact]
+    public void A_node_whose_default_port_is_taken_gets_none()
+    {
+        var options = Defaults with { WithoutDynamoDb = [0] };
+
+        Assert.DoesNotContain("dynamo.dynamodb.port=8000", new NodeLaunch("/n.dll", options, 0).Arguments);
+        Assert.Contains("dynamo.dynamodb.port=8001", new NodeLaunch("/n.dll", options, 1).Arguments);
+    }
+
+    [Theory]
+    [InlineData(null, true)]
+    [InlineData("off", false)]
+    public void An_HTTP_port_of_0_picks_the_ports_of_every_API(string? dynamoDb, bool isServed)
+    {
+        var options = Ports.Pick(Defaults with { Http = 0, DynamoDb = dynamoDb }, regions: 1);
+
+        Assert.Null(options.Validate());
+        Assert.InRange(options.RemotePort(1), 20_000, 32_767);
+        Assert.Equal(isServed, options.DynamoDbPort(0) > 0);
     }
 }

@@ -65,9 +65,12 @@ internal static partial class Tarball
         void AddLauncher(string name, string program)
         {
             var isWindows = runtime?.StartsWith("win-", StringComparison.Ordinal) == true;
-            var script = runtime is null ? Launcher($"{program}.dll")
+            var suffix = runtime is null ? ".dll" : "";
+            var choice = $"_program={program}{suffix}\n"
+                + (name == "dynamo" ? $"if [ \"$1\" = local ]; then _program=Dynamo.Node{suffix}; fi\n" : "");
+            var script = runtime is null ? Launcher(choice)
                 : isWindows ? $"@\"%~dp0..\\lib\\{program}.exe\" %*\r\n"
-                : $"#!/bin/sh\nexec \"$(dirname \"$(readlink -f \"$0\")\")/../lib/{program}\" \"$@\"\n";
+                : $"#!/bin/sh\n{choice}exec \"$(dirname \"$(readlink -f \"$0\")\")/../lib/$_program\" \"$@\"\n";
             files.Add(isWindows ? $"bin/{name}.cmd" : $"bin/{name}", (Encoding.UTF8.GetBytes(script), Executable));
         }
 
@@ -98,15 +101,15 @@ internal static partial class Tarball
                 ? link.Value
                 : link.Groups["text"].Value));
 
-    private static string Launcher(string program) => $"""
+    private static string Launcher(string choice) => $"""
         #!/bin/sh
-        # Runs lib/{program} with the .NET found in DOTNET_ROOT, on the PATH or in a standard location.
-        lib=$(dirname "$(readlink -f "$0")")/../lib
+        # Runs a program in lib with the .NET found in DOTNET_ROOT, on the PATH or in a standard location.
+        {choice}lib=$(dirname "$(readlink -f "$0")")/../lib
         for dotnet in "$DOTNET_ROOT/dotnet" "$(command -v dotnet)" /usr/lib/dotnet/dotnet /usr/share/dotnet/dotnet /usr/lib64/dotnet/dotnet; do
           if [ -x "$dotnet" ]; then
             # Child processes use the same runtime.
             export DOTNET_HOST_PATH="$dotnet"
-            exec "$dotnet" "$lib/{program}" "$@"
+            exec "$dotnet" "$lib/$_program" "$@"
           fi
         done
         echo ".NET was not found: install the ASP.NET Core runtime 10 (aspnetcore-runtime-10.0), or set DOTNET_ROOT to its location." >&2

@@ -26,6 +26,9 @@ public sealed record AkkaSettings
     /// <summary>The address to listen on; "" listens on <see cref="Host"/>.</summary>
     public string BindHost { get; init; } = "";
 
+    /// <summary>Whether Akka.Remote listens and connects. If not, the port is only a part of the address.</summary>
+    internal bool HasTransport { get; init; } = true;
+
     /// <summary>The certificate file (PKCS #12 or PEM) when Akka.Remote uses TLS, else "".</summary>
     public string TlsCertificate { get; init; } = "";
 
@@ -202,6 +205,7 @@ public sealed record AkkaSettings
               hostname = {{HoconText.Quote(BindHost.Length == 0 ? Host : BindHost)}}
               public-hostname = {{HoconText.Quote(Host)}}
               port = {{Port}}
+              {{(HasTransport ? "" : "transport-class = \"Dynamo.Actors.ClosedTransport, Dynamo.Actors\"")}}
             }
             akka.remote.untrusted-mode = on
             # A node's local messages have no serializer, because JSON is disabled.

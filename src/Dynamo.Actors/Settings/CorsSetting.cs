@@ -17,7 +17,8 @@ internal static class CorsSetting
         return [.. origins.OfType<string>()];
     }
 
-    private static string? OriginOf(string? text) => Uri.TryCreate(text, UriKind.Absolute, out var url)
+    /// <summary>Returns one origin in that form, or null if it is invalid.</summary>
+    public static string? OriginOf(string? text) => Uri.TryCreate(text, UriKind.Absolute, out var url)
         && url is { Scheme: "http" or "https", PathAndQuery: "/", UserInfo: "", Fragment: "" }
         ? new UriBuilder(url) { Host = url.IdnHost }.Uri.GetLeftPart(UriPartial.Authority)
         : null;

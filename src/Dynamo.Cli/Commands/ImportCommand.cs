@@ -15,7 +15,8 @@ internal static class ImportCommand
         Directories: full and incremental exports of DynamoDB, 'dynamo export', dynamodump and Data Pipeline.
         Files: DynamoDB JSON, the output of 'aws dynamodb scan' and batch-get-item, NoSQL Workbench models, CSV, plain
         JSON, and requests for put-item, batch-write-item and transact-write-items. Files may be compressed with gzip.
-        A missing table is created if the source has its schema.
+        A missing table is created if the source has its schema, or from a CreateTable request or a CloudFormation, SAM
+        or CDK template in JSON or YAML.
         An export's checksums are verified before anything is written, and every item is read back.
 
         In CSV, the keys of the table and its indexes have their declared types. Other columns are strings, unless
@@ -99,8 +100,7 @@ internal static class ImportCommand
                 : parse.GetValue(ifAbsent) ? ExistingItems.Kept
                 : ExistingItems.Reported;
             var import = new ImportOptions(existing, parse.GetValue(format), ParseTypes(parse.GetValue(types) ?? []));
-            var sources = await ImportSources.Open(
-                [.. parse.GetValue(from)!.Select(Files.Trim)], parse.GetValue(table), import, cancel);
+            var sources = await Open(parse.GetValue(from)!, parse.GetValue(table), import.Format, cancel);
             var options = new CopyOptions { IsDryRun = parse.GetValue(dryRun), Rate = parse.GetValue(rate) };
             var report = new CopyReport(session.Terminal, session.WantsJson(parse), options.IsDryRun)
             {
@@ -139,6 +139,19 @@ internal static class ImportCommand
             }
         });
         return command;
+    }
+
+    private static async Task<List<ImportSource>> Open(
+        string[] paths, string? table, string? format, CancellationToken cancel)
+    {
+        try
+        {
+            return await ImportSources.Open([.. paths.Select(Files.Trim)], table, format, cancel);
+        }
+        catch (SourceException error)
+        {
+            throw ImportErrors.FailureOf(error);
+        }
     }
 
     private static Dictionary<string, string> ParseTypes(string[] columns)

@@ -15,7 +15,8 @@ internal static class UpCommand
         Each node serves Riak's Protocol Buffers API on its HTTP port - 11: 8087, 8088, ...
 
         Each node serves the DynamoDB API, on consecutive ports from 8000. With another --http, it does so only if you
-        specify --dynamodb. If such a port is in use, its node starts without that API.
+        specify --dynamodb. If a default port is in use, its node starts without that API; a specified one is an error.
+        --http 0 picks free ports for every API. For tests that need only DynamoDB, see 'dynamo local'.
 
         With the same --data, the cluster restarts with its data and current members. If --nodes is larger than the
         cluster, the additional nodes are started, but must be joined with 'dynamo cluster join'.
@@ -33,7 +34,7 @@ internal static class UpCommand
           dynamo up --data /tmp/five
         """;
 
-    private const string NodeProgramName = "Dynamo.Node.dll";
+    public const string NodeProgramName = "Dynamo.Node.dll";
 
     /// <param name="session">The global options.</param>
     /// <param name="nodeDirectory">The directory of the default node program, or null for that of this program.</param>
@@ -47,13 +48,13 @@ internal static class UpCommand
         };
         var http = new Option<int>("--http", "--http-port")
         {
-            Description = "The first node's HTTP port.",
+            Description = "The first node's HTTP port; 0 picks free ports.",
             DefaultValueFactory = _ => UpOptions.DefaultHttp,
             HelpName = "PORT",
         };
         var dynamoDb = new Option<string?>("--dynamodb")
         {
-            Description = "The first node's DynamoDB API port, or off. Default: 8000, or off with another --http.",
+            Description = "The first node's DynamoDB port, 0 for any, or off. Default: 8000; off with another --http.",
             HelpName = "PORT",
         };
         var data = new Option<DirectoryInfo>("--data", "--data-dir")
@@ -109,8 +110,9 @@ internal static class UpCommand
             Option[] given = [nodes, http, engine, partitions];
             var explicitOptions = given.Where(option => parse.GetResult(option) is { Implicit: false }).Select(static option => option.Name).ToHashSet();
             options = UpDataDirectory.Complete(options, explicitOptions, embedded: nodeProgram is null);
-            Check(options);
             output.Regions = parse.GetValue(regions) ?? (nodeProgram is null ? 1 : UpRegions.CountIn(options.Data));
+            options = Ports.Pick(options, output.Regions);
+            Check(options);
             if (output.Regions > 1 && nodeProgram is null)
                 throw new CommandFailure(ExitCode.Usage, "--regions needs node processes, so omit --embedded.");
             if (nodeProgram is null && UpRegions.CountIn(options.Data) is > 1 and var stored)

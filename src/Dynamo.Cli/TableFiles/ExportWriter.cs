@@ -7,9 +7,6 @@ namespace Dynamo.Cli.TableFiles;
 /// <remarks>An unfinished export never looks like a complete one, and a complete one is never overwritten.</remarks>
 internal static class ExportWriter
 {
-    /// <summary>The file that marks a directory's export as unfinished, and is locked while it is written.</summary>
-    public const string MarkerName = "dynamo-export.unfinished";
-
     // Of items. An import into DynamoDB reads files in parallel, and takes at most 50,000.
     private const long DataFileBytes = 128 << 20;
 
@@ -40,7 +37,7 @@ internal static class ExportWriter
     private static async Task WriteDirectory(
         string directory, TableDefinition table, IAsyncEnumerable<Item> items, CancellationToken cancel)
     {
-        var marker = Path.Combine(PrivateFiles.CreateDirectory(directory), MarkerName);
+        var marker = Path.Combine(PrivateFiles.CreateDirectory(directory), ExportManifest.UnfinishedName);
         var started = Time.GetUtcNow();
         if (!File.Exists(marker) && Directory.EnumerateFileSystemEntries(directory).Any())
             throw new CommandFailure(ExitCode.Failure, $"{directory} is not empty. Name another directory.");

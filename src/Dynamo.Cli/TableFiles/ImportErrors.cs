@@ -14,9 +14,9 @@ internal sealed class ImportErrors(CopyReport report, int limit)
     /// <summary>The number of errors, including those that were not printed.</summary>
     public long Count => _items + _files;
 
-    /// <summary>Returns the error for a source that cannot be imported at all.</summary>
-    public static CommandFailure Invalid(string path, string reason) =>
-        new(ExitCode.Failure, $"{Line(path)}: {Line(reason)}");
+    /// <summary>Returns the command's failure for a source that cannot be imported at all.</summary>
+    public static CommandFailure FailureOf(SourceException error) =>
+        new(error.IsUsage ? ExitCode.Usage : ExitCode.Failure, error.Message);
 
     /// <summary>Reports a line that was not imported.</summary>
     public void Reject(ItemLine line, string reason)

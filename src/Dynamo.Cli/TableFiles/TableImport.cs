@@ -22,7 +22,7 @@ internal sealed class TableImport(TableRun run, ImportErrors errors, ImportOptio
         var (name, files) = (source.Table!, source.Files);
         CheckFiles(files);
         var found = await _tables.Describe(name, cancel);
-        var table = found ?? await Create(name, source.Define?.Invoke(name), cancel);
+        var table = found ?? await Create(name, Define(source), cancel);
         TableSelection.RequireFilled(table);
         foreach (var remark in source.Remarks) errors.Note(TableSelection.Subject(name), remark);
         var tally = new CopyTally(TableSelection.BucketOf(name));
@@ -58,6 +58,20 @@ internal sealed class TableImport(TableRun run, ImportErrors errors, ImportOptio
         if (tally.Keys == 0 && source.Define is null && files.Any(static file => file.ExpectedItems is null))
             tally.Fail(DynamoError.Precondition("The files contain no items."));
         run.Report.End(tally);
+    }
+
+    private static TableDefinition? Define(ImportSource source)
+    {
+        try
+        {
+            // Only an export has the time of its table's creation.
+            var table = source.Define?.Invoke(source.Table!);
+            return table?.CreatedAt == DateTimeOffset.UnixEpoch ? table with { CreatedAt = Time.GetUtcNow() } : table;
+        }
+        catch (SourceException error)
+        {
+            throw ImportErrors.FailureOf(error);
+        }
     }
 
     private void CheckFiles(IReadOnlyList<ItemFile> files)

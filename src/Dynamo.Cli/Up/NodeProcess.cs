@@ -29,7 +29,7 @@ internal sealed class NodeProcess : IAsyncDisposable
             StandardOutputEncoding = Encoding.UTF8,
             StandardErrorEncoding = Encoding.UTF8,
             RedirectStandardInput = true,
-            Environment = { [ParentPipe.Variable] = "1" },
+            Environment = { [ParentPipe.Variable] = "1", [DevelopmentNode.Variable] = "1" },
         };
         _process = new Process { StartInfo = start };
         _process.OutputDataReceived += (_, e) => OnOutput(e.Data, isError: false);

@@ -59,7 +59,7 @@ internal sealed record UpOptions
     {
         List<string> errors = [];
         if (Nodes is < 1 or > MaxNodes) errors.Add($"--nodes is {Nodes}; it must be 1 to {MaxNodes}.");
-        else if (Http < 1 || HttpPort(Names.Count - 1) > 65535)
+        else if (Http < 0 || HttpPort(Names.Count - 1) > 65535)
             errors.Add($"--http is {Http}; the ports from it to http + nodes - 1 must be 1 to 65535.");
         else if (DynamoDbOption.Validate(this) is { } error) errors.Add(error);
         if (Partitions is < 8 or > 65536 || !int.IsPow2(Partitions))
@@ -263,6 +263,37 @@ internal static class Ports
             1 => $"Port {taken[0]} is in use: stop the process that uses it, or choose other ports with --http.",
             _ => $"Ports {string.Join(", ", taken)} are in use: stop the processes that use them, or choose other ports with --http.",
         };
+    }
+
+    /// <summary>Replaces a port of 0 with the first of enough free ones. An HTTP port of 0 implies the other.</summary>
+    /// <exception cref="CommandFailure">None were found.</exception>
+    public static UpOptions Pick(UpOptions options, int regions)
+    {
+        if (options.Http == 0)
+        {
+            var http = First(0, UpOptions.RemoteOffset, -UpOptions.RiakOffset);
+            options = options with { Http = http, DynamoDb = options.DynamoDb ?? DynamoDbOption.Any };
+        }
+
+        return options.DynamoDb == DynamoDbOption.Any ? options with { DynamoDb = $"{First(0)}" } : options;
+
+        // With its offsets, a port stays below those that the system gives to outgoing connections.
+        int First(params int[] offsets)
+        {
+            const int Lowest = 10_000, Highest = 21_000, Span = 1000, Attempts = 100;
+            for (var attempt = 0; attempt < Attempts; attempt++)
+            {
+                var first = Random.Shared.Next(Lowest, Highest);
+                if (new[] { 0, UpOptions.RemoteOffset }.Any(at => Math.Abs(first - options.Http - at) < Span)) continue;
+                var ports = from region in Enumerable.Range(0, Math.Clamp(regions, 1, 5))
+                            from node in Enumerable.Range(0, options.Names.Count)
+                            from offset in offsets
+                            select first + (region * UpRegions.PortOffset) + node + offset;
+                if (ports.All(IsFree)) return first;
+            }
+
+            throw new CommandFailure(ExitCode.Failure, "No free ports were found. Specify --http and --dynamodb.");
+        }
     }
 
     /// <summary>Returns whether a port of 127.0.0.1 can be bound.</summary>

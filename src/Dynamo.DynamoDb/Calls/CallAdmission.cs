@@ -10,9 +10,14 @@ internal sealed class CallAdmission(TableAdmission admission, ItemSizes sizes, C
     private List<ItemBudget.Reservation>? _reserved;
     private bool _hasWaitedForMemory;
 
+    /// <summary>The hook of faults that a test has injected, or null.</summary>
+    public InjectedFaults.Call? Fault { get; set; }
+
     /// <summary>Waits for the call's turn on a table, and throws if it is throttled.</summary>
     public ValueTask Enter(TableDefinition table, int cost, int maxItems = ItemsOfPage)
     {
+        Fault?.OnAdmission([table.Name]);
+
         // Throwing is most of the cost of a rejection.
         var entering = admission.Enter(table.Name, cost);
         var items = cost == CallCost.Page ? Math.Min(maxItems, ItemsOfPage) : 1;
@@ -20,8 +25,11 @@ internal sealed class CallAdmission(TableAdmission admission, ItemSizes sizes, C
     }
 
     /// <summary>Works like <see cref="Enter"/> for a vector search, which counts as a page.</summary>
-    public ValueTask EnterSearch(TableDefinition table, int items) =>
-        AddLater(table, items, admission.Enter(table.Name, CallCost.Search));
+    public ValueTask EnterSearch(TableDefinition table, int items)
+    {
+        Fault?.OnAdmission([table.Name]);
+        return AddLater(table, items, admission.Enter(table.Name, CallCost.Search));
+    }
 
     /// <summary>Waits for the turn on the tables of a transaction's items, and throws if any is throttled.</summary>
     public async ValueTask EnterAll(IEnumerable<(TableDefinition Table, int Cost)> items)
@@ -35,6 +43,7 @@ internal sealed class CallAdmission(TableAdmission admission, ItemSizes sizes, C
     {
         Dictionary<string, ApiException> rejections = [];
         var all = items.ToList();
+        Fault?.OnAdmission(all.ConvertAll(static item => item.Table.Name));
         var costs = all.AggregateBy(static item => item.Table.Name, 0, static (sum, item) => sum + item.Cost);
 
         // All calls enter in the same order, so that no two wait for each other.

@@ -77,12 +77,22 @@ internal sealed class DynamoDbService
 
     public JobRunner Jobs { get; }
 
+    /// <summary>The controls for tests, or null in a production node.</summary>
+    public TestControls? Controls { get; set; }
+
+    /// <summary>Whether the DynamoDB port has the <see cref="TestRoutes"/>.</summary>
+    public bool ServesTestRoutes { get; set; }
+
     /// <summary>Runs a call that has arrived over any transport. Errors throw <see cref="ApiException"/>.</summary>
-    public Task Run(ApiOperation operation, RequestReader request, Utf8JsonWriter response, string? invocationId = null)
+    public Task Run(
+        ApiOperation operation, RequestReader request, Utf8JsonWriter response, string? invocationId = null,
+        InjectedFaults.Call? fault = null)
     {
         if (WhyUnavailable() is { } reason) throw ApiException.Unavailable(reason);
         var call = new ApiCall(this, request, response) { InvocationId = invocationId };
-        return call.Admission.LeaveAfter(operation.Run(call)).Unwrap();
+        call.Admission.Fault = fault;
+        var running = call.Admission.LeaveAfter(operation.Run(call)).Unwrap();
+        return fault?.After(running) ?? running;
     }
 
     /// <summary>Runs a call of the node's own, with every permission, and discards its response.</summary>

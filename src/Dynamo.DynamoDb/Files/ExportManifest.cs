@@ -14,6 +14,9 @@ internal static class ExportManifest
     public const string DefinitionName = "dynamo-table.json", DataName = "data", JsonFormat = "DYNAMODB_JSON";
     public const string StartedName = "_started", Full = "FULL_EXPORT", Incremental = "INCREMENTAL_EXPORT";
 
+    /// <summary>The file that <c>dynamo export</c> keeps in its directory until the export is complete.</summary>
+    public const string UnfinishedName = "dynamo-export.unfinished";
+
     /// <summary>Returns the Base64 MD5 of a stream.</summary>
     public static string ChecksumOf(Stream stream) =>
 #pragma warning disable CA5351 // The format prescribes MD5, which only detects damaged files.

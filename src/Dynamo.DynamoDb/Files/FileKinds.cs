@@ -10,6 +10,11 @@ internal static partial class FileKinds
     /// <summary>The number of bytes that <see cref="RejectBinary"/> needs.</summary>
     public const int SignatureBytes = 16;
 
+    public const string MixedDefinitionError = "It defines a table, and has its items too. Put them in another file.";
+
+    /// <summary>The members in which a table's definition can have items.</summary>
+    public static readonly string[] ItemLists = ["Items", "TableData", "TableFacets"];
+
     private const string Convert = "Convert it to CSV or JSON lines.";
 
     // The signatures are in Latin-1. Those that could start a CSV header include the byte that follows.
@@ -30,18 +35,21 @@ internal static partial class FileKinds
     public static string? RejectBinary(byte[] head) => Array.Find(
         Binaries, kind => head.AsSpan().StartsWith(Encoding.Latin1.GetBytes(kind.Signature))).Error;
 
-    /// <summary>Returns the error for a file of AWS's tools that has no items, otherwise null.</summary>
-    public static string? RejectText(byte[] head)
+    /// <summary>Returns the error for a request that neither puts items nor creates a table, otherwise null.</summary>
+    public static string? RejectText(byte[] head) => FirstMembers(head) is var members
+        && members.GetValueOrDefault("TableName") == JsonTokenType.String
+        && members.GetValueOrDefault("Key") == JsonTokenType.StartObject
+            ? "It is a request for get-item, update-item or delete-item. Send it with the AWS CLI."
+            : null;
+
+    /// <summary>Returns whether a file is a <see cref="DefinitionFile"/>, which may be malformed.</summary>
+    public static bool IsDefinitionFile(byte[] head)
     {
         var (text, members) = (Encoding.UTF8.GetString(head), FirstMembers(head));
-        if (members.GetValueOrDefault("AWSTemplateFormatVersion") == JsonTokenType.String
-            || (members.ContainsKey("Resources") && JsonResource().IsMatch(text)) || YamlTemplate().IsMatch(text))
-            return "It is a CloudFormation template, which has no items. Create its tables with CreateTable.";
-        return members.GetValueOrDefault("TableName") != JsonTokenType.String ? null
-            : members.ContainsKey("KeySchema") ? "It defines a table, and has no items. Use aws dynamodb create-table."
-            : members.GetValueOrDefault("Key") == JsonTokenType.StartObject
-                ? "It is a request for get-item, update-item or delete-item. Send it with the AWS CLI."
-                : null;
+        return members.GetValueOrDefault("AWSTemplateFormatVersion") == JsonTokenType.String
+            || (members.ContainsKey("Resources") && JsonResource().IsMatch(text))
+            || (members.GetValueOrDefault("TableName") == JsonTokenType.String && members.ContainsKey("KeySchema"))
+            || JsonDefinition().IsMatch(text) || YamlDefinition().IsMatch(text);
     }
 
     /// <summary>Returns whether a file is a <see cref="TableDocument"/>.</summary>
@@ -82,7 +90,7 @@ internal static partial class FileKinds
     }
 
     private static bool HasItems(JsonElement definition) =>
-        definition.EnumerateObject().Any(static member => member.Name is "Items" or "TableData" or "TableFacets");
+        definition.EnumerateObject().Any(static member => ItemLists.Contains(member.Name));
 
     // Returns the first token of each member of the first object, as far as the head is valid JSON.
     private static Dictionary<string, JsonTokenType> FirstMembers(ReadOnlySpan<byte> head)
@@ -135,6 +143,14 @@ internal static partial class FileKinds
         """)]
     private static partial Regex JsonResource();
 
-    [GeneratedRegex("""\A(?>([\s\uFEFF]|#.*|---)*)(AWSTemplateFormatVersion:|\w+:\s(?s:.*)\sType: +['"]?AWS::)""")]
-    private static partial Regex YamlTemplate();
+    // No attribute of an item is a bare string or list.
+    [GeneratedRegex(
+        """\A[\s\uFEFF\[]*\{\s*"(AttributeDefinitions"\s*:\s*\[|KeySchema"\s*:\s*\["""
+        + """|TableName"\s*:\s*"(?s:.*)"KeySchema"\s*:\s*\[|(Description|Transform)"\s*:\s*"(?s:.*)"AWS::)""")]
+    private static partial Regex JsonDefinition();
+
+    [GeneratedRegex(
+        """\A(?>([\s\uFEFF]|#.*|---|- )*)(?=['"]?\w+['"]? *:\s)"""
+        + """(AWSTemplateFormatVersion:|(?s:.*)(\bType['"]? *:\s+['"]?AWS::|\bKeySchema *:\s))""")]
+    private static partial Regex YamlDefinition();
 }

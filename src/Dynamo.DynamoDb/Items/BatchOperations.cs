@@ -61,9 +61,9 @@ internal static class BatchOperations
         foreach (var write in writes) call.Usage?.OnKey(write.Table, write.Key);
         var throttled = await call.Admission.EnterEach(writes.Select(static write => (write.Table, CallCost.Of(write))))
             .ConfigureAwait(false);
-        var results = await Task.WhenAll(writes.Select(write => OrRejection(
-            throttled.GetValueOrDefault(write.Table.Name), () => call.Items.Apply(call, write, capacity.IsRequested))))
-            .ConfigureAwait(false);
+        var results = await Task.WhenAll(writes.Select((write, i) => OrRejection(
+            throttled.GetValueOrDefault(write.Table.Name) ?? call.Admission.Fault?.RejectionOf(i),
+            () => call.Items.Apply(call, write, capacity.IsRequested)))).ConfigureAwait(false);
         if (results.All(static result => result.Rejection is not null)) throw results[0].Rejection!;
 
         var response = call.Response;
@@ -125,8 +125,8 @@ internal static class BatchOperations
         foreach (var chunk in reads.Chunk(ItemStore.ParallelReads))
         {
             var results = await Task.WhenAll(chunk.Select(read => OrRejection(
-                throttled.GetValueOrDefault(read.Table.Name), () => call.Items.Read(read.Key, call.Remaining))))
-                .ConfigureAwait(false);
+                throttled.GetValueOrDefault(read.Table.Name) ?? call.Admission.Fault?.RejectionOf(reads.IndexOf(read)),
+                () => call.Items.Read(read.Key, call.Remaining)))).ConfigureAwait(false);
             foreach (var (read, result) in chunk.Zip(results))
             {
                 rejection ??= result.Rejection;

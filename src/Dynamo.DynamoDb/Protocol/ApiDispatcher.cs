@@ -40,6 +40,8 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
     {
         if (_isStopping || service.Node.IsStopping()) context.Response.Headers.Connection = "close";
         if (TriggerCalls.Includes(context.Request)) return TriggerCalls.Reject(context);
+        if (service.ServesTestRoutes && TestRoutes.Includes(context.Request))
+            return TestRoutes.Serve(context, service, _authenticator);
         if (context.Request.Method == "POST") return Serve(context, grant: null);
         if (context.Request.Method is "GET" or "HEAD") return CheckHealth(context);
         // This includes the CORS preflight of an origin that is not listed.
@@ -112,7 +114,9 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
             json = RequestJson.Parse(body);
             request = new RequestReader(json.RootElement) { Authorization = authorization, Usage = new CallUsage() };
             var routed = Forwarding.Route(operation, service.Region, http.Request.Headers.Authorization);
-            var running = service.Run(routed, request, response.Json, http.Request.Headers["amz-sdk-invocation-id"]);
+            var running = service.Run(
+                routed, request, response.Json, http.Request.Headers["amz-sdk-invocation-id"],
+                service.Controls?.Faults.For(operation.Name, json.RootElement));
             await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             error = running.Exception?.InnerException as ApiException;
             if (error is null) await running.ConfigureAwait(false);

@@ -56,7 +56,8 @@ internal sealed class Authenticator(Secrets secrets, HttpOptions options)
         if (CorsFilter.Allows(request, options)) return;
         if (request.Headers.Origin.Count > 0 || SameOrigin.Check(request, options, options.RequiresToken) is not null)
             throw ApiException.AccessDenied(
-                "Without access keys, this node accepts web pages only from dynamo.dynamodb.cors-origins.");
+                "Without access keys, this node accepts web pages only from dynamo.dynamodb.cors-origins, or from "
+                + "the -cors of 'dynamo local'.");
     }
 
     private sealed record KeyTable(IReadOnlyList<AccessToken> Source, ILookup<string, Signer> ById);

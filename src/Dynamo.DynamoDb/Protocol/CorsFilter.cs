@@ -7,8 +7,10 @@ namespace Dynamo.DynamoDb;
 /// <summary>Grants cross-origin access (CORS) to the configured origins, and passes on all other requests.</summary>
 internal sealed class CorsFilter(ApiDispatcher next, HttpOptions options) : IHttpApplication<HttpContext>
 {
-    public static bool Allows(HttpRequest request, HttpOptions options) =>
-        request.Headers.Origin is [{ } origin] && options.CorsOrigins.Contains(origin);
+    // Only 'dynamo local' can have the wildcard, because the setting rejects it.
+    public static bool Allows(HttpRequest request, HttpOptions options) => request.Headers.Origin is [{ } origin]
+        && (options.CorsOrigins.Contains(origin)
+            || (options.CorsOrigins.Contains("*") && origin.All(static c => c is > ' ' and <= '~')));
 
     public HttpContext CreateContext(IFeatureCollection contextFeatures) => next.CreateContext(contextFeatures);
 

@@ -52,9 +52,11 @@ internal sealed class DynamoDbServer : ITableApi, IAsyncDisposable
     /// <param name="keys">The access keys. Without any, every request is accepted.</param>
     /// <param name="settings">The node's request timeout and stream retention.</param>
     /// <param name="region">The cluster's region and its peers, or null for the default.</param>
+    /// <param name="prepare">Runs before the port opens and the jobs start, or null.</param>
     /// <exception cref="HttpStartException">The options are invalid or the port cannot be bound.</exception>
     public static async Task<DynamoDbServer> StartAsync(
-        INodePort node, HttpOptions http, IReadOnlyList<AccessKey> keys, NodeSettings settings, Region? region = null)
+        INodePort node, HttpOptions http, IReadOnlyList<AccessKey> keys, NodeSettings settings, Region? region = null,
+        Func<DynamoDbService, Task>? prepare = null)
     {
         if ((http.Validate()?.Message ?? Validate(keys, http.RequiresToken)) is { } error)
             throw new HttpStartException(error);
@@ -70,6 +72,7 @@ internal sealed class DynamoDbServer : ITableApi, IAsyncDisposable
         var started = new DynamoDbServer(ServiceOf(node, options, settings, region), options, secrets, server);
         try
         {
+            if (prepare is not null) await prepare(started.Service).ConfigureAwait(false);
             var application = new CorsFilter(started._dispatcher, options);
             await server.StartAsync(application, CancellationToken.None).ConfigureAwait(false);
         }

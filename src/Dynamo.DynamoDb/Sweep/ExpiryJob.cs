@@ -10,8 +10,11 @@ internal sealed class ExpiryJob(DynamoDbService service, bool polls)
     private const double PolledNodesPerCheck = 12;
 
     private static readonly TimeSpan CheckEvery = TimeSpan.FromSeconds(30), OverdueAfter = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PromptCheckEvery = TimeSpan.FromMilliseconds(400);
 
     private Dictionary<string, ItemExpiry> _expiries = [];
+
+    public override TimeSpan? RetryAfter => !polls && service.Store.Limits.ExpiresPromptly ? PromptCheckEvery : null;
 
     private int Nodes => service.Node.Ring.Nodes.Length;
 
@@ -41,6 +44,9 @@ internal sealed class ExpiryJob(DynamoDbService service, bool polls)
         {
             var dueAt = await expiry.Run(table, table.TimeToLive!, poll.Cancel);
             var left = dueAt - service.Time.GetUtcNow();
+
+            // These steps repeat without waiting for a poll. An item that is still due is another node's to delete.
+            if (RetryAfter is { } every) return left > TimeSpan.Zero && left < every ? left.Value : every;
             return left < (isRare ? -OverdueAfter : interval) ? left.Value : interval;
         }
         catch (ApiException) when (isRare)

@@ -49,6 +49,29 @@ internal sealed class ItemExpiry(TableStore store, Catalog catalog)
         return dueAt;
     }
 
+    /// <summary>Deletes the items that expire before a time, and returns their number.</summary>
+    /// <remarks>It scans the table, because the index lacks older items for a moment after TTL is enabled.</remarks>
+    public async Task<int> DeleteBefore(TableDefinition table, TimeToLiveDefinition ttl, DateTimeOffset before)
+    {
+        var (oldest, end, count) = (OldestOf(store.Time.GetUtcNow()), before.ToUnixTimeMilliseconds() / 1000.0, 0);
+        var peers = table.Replicas is { } set ? await ReplicaStatus.Read(store, set) : null;
+        for (ScanCursor? next = default(ScanCursor); next is { } from;)
+        {
+            var page = await store.Scan(table.Bucket, from);
+            await store.Change(page.Items, DeleteIfDue, CancellationToken.None);
+            next = page.Next;
+        }
+
+        return count;
+
+        async Task DeleteIfDue(KeyedValue row)
+        {
+            if (store.CorruptItems.Decode(table, row) is { } item && IndexTerms.ExpiryOf(ttl, item) is { } expiry
+                && expiry >= oldest && expiry < end && await Delete(table, ttl, row.Key, expiry, peers))
+                Interlocked.Increment(ref count);
+        }
+    }
+
     private static long OldestOf(DateTimeOffset now) => Math.Max(0, now.AddYears(-MaxAgeYears).ToUnixTimeSeconds());
 
     private async Task<Matches> Find(IndexRange range, int limit)
@@ -87,7 +110,7 @@ internal sealed class ItemExpiry(TableStore store, Catalog catalog)
                 return;
             try
             {
-                await Delete(table, ttl, place, peers);
+                await Delete(table, ttl, Candidates.KeyOf(table, place), IndexTerms.ExpiryOf(place.Term.Span), peers);
             }
             catch (ApiException error)
             {
@@ -97,14 +120,13 @@ internal sealed class ItemExpiry(TableStore store, Catalog catalog)
     }
 
     // The delete replaces only the version whose time was checked, so an item that was renewed meanwhile stays.
-    private async Task Delete(
-        TableDefinition table, TimeToLiveDefinition ttl, IndexPlace candidate, ReplicaStatus? peers)
+    private async Task<bool> Delete(
+        TableDefinition table, TimeToLiveDefinition ttl, Key key, long expiry, ReplicaStatus? peers)
     {
-        var key = Candidates.KeyOf(table, candidate);
         if (await store.Read(key) is not { } found
             || store.CorruptItems.Decode(table, new KeyedValue(key, found)) is not { } item
-            || IndexTerms.ExpiryOf(ttl, item) != IndexTerms.ExpiryOf(candidate.Term.Span)
-            || await IfEnabled(table, ttl) is not { } current) return;
+            || IndexTerms.ExpiryOf(ttl, item) != expiry
+            || await IfEnabled(table, ttl) is not { } current) return false;
 
         // The marker beats only this version, so a renewal in another region wins.
         var stamp = StoredItem.StampOf(found.Siblings[0].Value!) with { IsExpiry = true };
@@ -113,6 +135,7 @@ internal sealed class ItemExpiry(TableStore store, Catalog catalog)
         var capture = current.Capture is { } plain ? plain with { IsExpiry = isReported } : null;
         var marker = current.Replicas is null ? null : StoredItem.Encode(current, null, stamp);
         await EntryWrites.Replace(store, current, key, ItemRow.Of(found), marker, capture);
+        return true;
     }
 
     // Returns the current definition if it still has the setting.

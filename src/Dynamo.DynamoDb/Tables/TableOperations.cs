@@ -107,18 +107,21 @@ internal static class TableOperations
     }
 
     /// <summary>Creates the tables' type. A new cluster may still be agreeing on its protocol level.</summary>
-    public static async Task CreateType(ApiCall call)
+    public static Task CreateType(ApiCall call) => CreateType(call.Service, () => call.IsExpired);
+
+    /// <inheritdoc cref="CreateType(ApiCall)"/>
+    public static async Task CreateType(DynamoDbService service, Func<bool> isExpired)
     {
-        while (await call.Catalog.TryCreateType().ConfigureAwait(false) is { } failure)
+        while (await service.Catalog.TryCreateType().ConfigureAwait(false) is { } failure)
         {
-            if (failure is not NotReady || call.IsExpired)
+            if (failure is not NotReady || isExpired())
             {
                 var error = ApiException.From(failure);
                 throw new ApiException(
                     error.Code, $"The first table needs a consistent bucket type. {error.Message}", error.Status);
             }
 
-            await Task.Delay(TypeRetryInterval, call.Time).ConfigureAwait(false);
+            await Task.Delay(TypeRetryInterval, service.Time).ConfigureAwait(false);
         }
     }
 }

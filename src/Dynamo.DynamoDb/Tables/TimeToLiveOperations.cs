@@ -31,7 +31,7 @@ internal static class TimeToLiveOperations
         call.Response.WriteEndObject();
     }
 
-    private static TableDefinition Change(TableDefinition table, string attribute, bool isEnabled)
+    public static TableDefinition Change(TableDefinition table, string attribute, bool isEnabled)
     {
         if (table.TimeToLive is { } current && current.Attribute != attribute)
             throw ApiException.Validation(

@@ -1,5 +1,5 @@
 using System.Text;
-using Dynamo.Cli.TableFiles;
+using Dynamo.DynamoDb;
 
 namespace Dynamo.Cli.Tests.TableFiles;
 
@@ -11,10 +11,6 @@ public sealed class ForeignFileTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Theory]
-    [InlineData("{'Resources':{'Orders':{'Type':'AWS::DynamoDB::Table'}}}", "CloudFormation")]
-    [InlineData("{'AWSTemplateFormatVersion':'2010-09-09','Parameters':{", "CloudFormation")]
-    [InlineData("# Shop\r\nResources:\r\n  Orders:\r\n    Type: AWS::DynamoDB::Table\r\n", "CloudFormation")]
-    [InlineData("{'TableName':'orders','KeySchema':[]}", "create-table")]
     [InlineData("{'TableName':'orders','Key':{'id':{'S':'a'}}}", "update-item")]
     [InlineData("PAR1\u0015\u0004\u0015 ", "Parquet")]
     [InlineData("Obj\u0001\u0004", "Avro")]
@@ -22,7 +18,7 @@ public sealed class ForeignFileTests : IDisposable
     [InlineData("\u00E0\u0001\0\u00EA", "Amazon Ion")]
     [InlineData("BZh91AY&SY", "bzip2")]
     public async Task The_error_names_the_format(string text, string format) =>
-        Assert.Contains(format, (await Assert.ThrowsAsync<CommandFailure>(() => Open(text))).Message);
+        Assert.Contains(format, (await Assert.ThrowsAsync<SourceException>(() => Open(text))).Message);
 
     [Theory]
     [InlineData("PAR1,id\n1,2")]
@@ -45,7 +41,7 @@ public sealed class ForeignFileTests : IDisposable
         foreach (var source in sources) await source.Files[0].Read(Add, CancellationToken.None);
         Assert.Equal(Enumerable.Range(1, 300).Select(static line => (long)line), lines);
 
-        ValueTask Add(DynamoDb.ItemLine item)
+        ValueTask Add(ItemLine item)
         {
             lines.Add(item.Line);
             return default;
@@ -55,7 +51,6 @@ public sealed class ForeignFileTests : IDisposable
     private async Task<List<ImportSource>> Open(string text, string? table = "orders")
     {
         await File.WriteAllBytesAsync(_folder.File("file"), Encoding.Latin1.GetBytes(text.Replace('\'', '"')));
-        var options = new ImportOptions(ExistingItems.Reported, null, new Dictionary<string, string>());
-        return await ImportSources.Open([_folder.File("file")], table, options, CancellationToken.None);
+        return await ImportSources.Open([_folder.File("file")], table, format: null, CancellationToken.None);
     }
 }

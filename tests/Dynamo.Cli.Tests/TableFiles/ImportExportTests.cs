@@ -25,7 +25,7 @@ public sealed class ImportExportTests : TableCopyFixture
 
         // An interrupted export is not imported, and is replaced by the next.
         Directory.CreateDirectory(Path.Combine(directory, "data"));
-        await File.WriteAllTextAsync(Path.Combine(directory, ExportWriter.MarkerName), "");
+        await File.WriteAllTextAsync(Path.Combine(directory, DynamoDb.ExportManifest.UnfinishedName), "");
         await File.WriteAllTextAsync(Path.Combine(directory, "data", "part-00002.json.gz"), "stale");
         Assert.Contains("unfinished", Exits(1, await Run(target, "import", "--from", directory)).Error);
         Assert.Contains("3 items exported", Exits(0, await Export(source, directory)).Text);

@@ -26,7 +26,7 @@ internal sealed class ExportSource(ITableSource live, ExportDirectory export) : 
     {
         if (!File.Exists(Path.Combine(directory, ExportManifest.SummaryName)))
             throw Unusable($"{ExportManifest.SummaryName} is missing in {directory}. Name a finished export.");
-        var export = ExportDirectory.Open(directory);
+        var export = OpenExport(directory);
 
         // The time in an export of 'dynamo export' is not that of its data if it was made from backups.
         if (export is not { From: null, Definition: null, Until: { } time })
@@ -65,6 +65,18 @@ internal sealed class ExportSource(ITableSource live, ExportDirectory export) : 
         {
             await stop.CancelAsync();
             await reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private static ExportDirectory OpenExport(string directory)
+    {
+        try
+        {
+            return ExportDirectory.Open(directory);
+        }
+        catch (SourceException error)
+        {
+            throw ImportErrors.FailureOf(error);
         }
     }
 

@@ -1,13 +1,13 @@
 using System.Text.Json.Nodes;
-using static Dynamo.Cli.TableFiles.ImportErrors;
+using static Dynamo.DynamoDb.SourceException;
 
-namespace Dynamo.Cli.TableFiles;
+namespace Dynamo.DynamoDb;
 
 /// <summary>Combines a table's full export and incremental exports.</summary>
 internal static class ExportChain
 {
-    /// <summary>Returns their files from the newest to the oldest, as <see cref="ChangeHistory"/> expects.</summary>
-    /// <exception cref="CommandFailure">The exports do not form one history without gaps or overlaps.</exception>
+    /// <summary>Returns their files from the newest to the oldest, in which order they are imported.</summary>
+    /// <exception cref="SourceException">The exports do not form one history without gaps or overlaps.</exception>
     public static ImportSource Join(List<ExportDirectory> exports)
     {
         var fulls = exports.FindAll(static export => export.From is null);

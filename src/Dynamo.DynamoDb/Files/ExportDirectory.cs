@@ -1,12 +1,10 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Dynamo.Core;
-using Dynamo.DynamoDb;
-using static Dynamo.Cli.TableFiles.ImportErrors;
 using static Dynamo.DynamoDb.ExportManifest;
+using static Dynamo.DynamoDb.SourceException;
 
-namespace Dynamo.Cli.TableFiles;
+namespace Dynamo.DynamoDb;
 
 /// <summary>A table's export in the layout of DynamoDB's exports to S3.</summary>
 /// <remarks>
@@ -25,13 +23,9 @@ namespace Dynamo.Cli.TableFiles;
 internal sealed record ExportDirectory(IReadOnlyList<ItemFile> Files, string? TableName, TableDefinition? Definition)
 {
     /// <summary>The files that mark a directory as an export, which may be unfinished.</summary>
-    public static readonly string[] Markers = [SummaryName, FilesName, StartedName, ExportWriter.MarkerName];
+    public static readonly string[] Markers = [SummaryName, FilesName, StartedName, UnfinishedName];
 
-    private static readonly JsonSerializerOptions Strict = new(JsonSerializerDefaults.Web)
-    {
-        RespectNullableAnnotations = true,
-        RespectRequiredConstructorParameters = true,
-    };
+    private static readonly char[] Padding = [.. Enumerable.Range(0, ' ' + 1).Select(static c => (char)c), '\uFEFF'];
 
     /// <summary>The export's directory.</summary>
     public string Location { get; private init; } = "";
@@ -52,10 +46,10 @@ internal sealed record ExportDirectory(IReadOnlyList<ItemFile> Files, string? Ta
     public JsonNode? Filter { get; private init; }
 
     /// <summary>Reads the manifests of the export in a directory.</summary>
-    /// <exception cref="CommandFailure">It cannot be imported.</exception>
+    /// <exception cref="SourceException">It cannot be imported.</exception>
     public static ExportDirectory Open(string directory)
     {
-        if (File.Exists(Path.Combine(directory, ExportWriter.MarkerName)))
+        if (File.Exists(Path.Combine(directory, UnfinishedName)))
             throw Invalid(directory, "The export is unfinished. Run 'dynamo export' again.");
         var path = Path.Combine(directory, SummaryName);
         if (!File.Exists(path))
@@ -111,16 +105,16 @@ internal sealed record ExportDirectory(IReadOnlyList<ItemFile> Files, string? Ta
     }
 
     /// <summary>Reads the JSON values in a small file.</summary>
-    /// <exception cref="CommandFailure">It is missing or invalid.</exception>
+    /// <exception cref="SourceException">It is missing or invalid.</exception>
     public static List<T> ReadManifest<T>(string path)
     {
         if (!File.Exists(path)) throw Invalid(path, "The file is missing. Download the whole export.");
         try
         {
             var reader = new Utf8JsonReader(ReadUtf8(path), new JsonReaderOptions { AllowMultipleValues = true });
-            var values = new List<T>();
+            var (values, type) = (new List<T>(), ManifestJsonContext.Default.GetTypeInfo(typeof(T))!);
             while (reader.Read())
-                values.Add(JsonSerializer.Deserialize<T>(ref reader, Strict) ?? throw new JsonException());
+                values.Add(JsonSerializer.Deserialize(ref reader, type) is T value ? value : throw new JsonException());
             return values;
         }
         catch (JsonException error)
@@ -142,12 +136,12 @@ internal sealed record ExportDirectory(IReadOnlyList<ItemFile> Files, string? Ta
     }
 
     private static byte[] ReadUtf8(string path) =>
-        Encoding.UTF8.GetBytes(Commands.Files.Trim(Commands.Files.ReadText(new FileInfo(path))));
+        Encoding.UTF8.GetBytes(Platform.SavedText.Decode(File.ReadAllBytes(path)).Trim(Padding));
 
-    private sealed record Summary(
+    internal sealed record Summary(
         long ItemCount, string OutputFormat, string? ExportType = null, string? TableArn = null, string? TableId = null,
         DateTimeOffset? ExportTime = null, DateTimeOffset? ExportFromTime = null, DateTimeOffset? ExportToTime = null,
         string? OutputView = null, JsonNode? FilterSpecification = null);
 
-    private sealed record DataFile(long ItemCount, string DataFileS3Key, string? Md5Checksum = null);
+    internal sealed record DataFile(long ItemCount, string DataFileS3Key, string? Md5Checksum = null);
 }

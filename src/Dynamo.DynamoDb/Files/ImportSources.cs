@@ -1,12 +1,9 @@
 using System.Globalization;
 using System.Text.Json;
-using Dynamo.Cli.Commands;
-using Dynamo.Core;
-using Dynamo.DynamoDb;
-using static Dynamo.Cli.TableFiles.ImportErrors;
 using static Dynamo.DynamoDb.FileMessages;
+using static Dynamo.DynamoDb.SourceException;
 
-namespace Dynamo.Cli.TableFiles;
+namespace Dynamo.DynamoDb;
 
 /// <summary>The files for one table.</summary>
 /// <param name="Table">The table's name; null if the files lack it.</param>
@@ -35,14 +32,24 @@ internal sealed class ImportSources
     private readonly List<ImportSource> _others = [];
     private long _retainedBytes;
 
+    private bool UsesFileNames { get; init; }
+
     /// <summary>Returns a source for each table to import into.</summary>
     /// <param name="paths">The files and directories.</param>
     /// <param name="table">The name for the only table, or the one to select from several; null for all.</param>
-    /// <param name="options">The options.</param>
+    /// <param name="format">The files' format; null to detect it.</param>
     /// <param name="cancel">Cancels the reading.</param>
-    /// <exception cref="CommandFailure">A path cannot be imported.</exception>
-    public static async Task<List<ImportSource>> Open(
-        string[] paths, string? table, ImportOptions options, CancellationToken cancel)
+    /// <exception cref="SourceException">A path cannot be imported.</exception>
+    public static Task<List<ImportSource>> Open(
+        string[] paths, string? table, string? format, CancellationToken cancel) =>
+        new ImportSources().Read(paths, table, format, cancel);
+
+    /// <summary>Works like <see cref="Open"/>, but takes a table's name from a file's if it has no other.</summary>
+    /// <remarks>The format then applies only to the files of items.</remarks>
+    public static Task<List<ImportSource>> OpenAll(string[] paths, string? format) =>
+        new ImportSources { UsesFileNames = true }.Read(paths, table: null, format, CancellationToken.None);
+
+    private async Task<List<ImportSource>> Read(string[] paths, string? table, string? format, CancellationToken cancel)
     {
         if (Array.Find(paths, static path => !Path.Exists(path)) is { } missing)
         {
@@ -51,19 +58,24 @@ internal sealed class ImportSources
                 : $"'{missing}' does not exist.");
         }
 
-        var sources = new ImportSources();
         foreach (var path in paths)
         {
-            if (Directory.Exists(path)) sources.AddAll(path);
+            if (Directory.Exists(path)) AddAll(path);
             else if (Path.GetFileName(path) is ExportManifest.SummaryName or ExportManifest.FilesName)
-                sources.AddAll(Path.GetDirectoryName(Path.GetFullPath(path))!);
-            else await sources.AddFile(path, options.Format, cancel);
+                AddAll(Path.GetDirectoryName(Path.GetFullPath(path))!);
+            else await AddFile(path, format, cancel).ConfigureAwait(false);
         }
 
-        return sources.ByTable(table);
+        return ByTable(table);
     }
 
-    private static CommandFailure Usage(string message) => new(ExitCode.Usage, TerminalText.EscapeMessage(message));
+    private string? DefaultTableOf(string path)
+    {
+        if (!UsesFileNames) return null;
+        var name = Path.GetFileName(Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)));
+        name = Path.GetFileNameWithoutExtension(name.EndsWith(".gz", StringComparison.Ordinal) ? name[..^3] : name);
+        return RequestReader.IsName(name) ? name : throw Invalid(path, "Name it after its table, such as orders.csv.");
+    }
 
     private static ImportSource OpenDump(string directory)
     {
@@ -86,14 +98,14 @@ internal sealed class ImportSources
             int.TryParse(Path.GetFileName(file).Split('.')[0], CultureInfo.InvariantCulture, out var page) ? page : 0;
     }
 
-    private static ImportSource OpenPipeline(string directory)
+    private ImportSource OpenPipeline(string directory)
     {
         var files = ExportDirectory.ReadManifest<Pipeline>(Path.Combine(directory, PipelineManifest))
             .SelectMany(static manifest => manifest.Entries)
             .Select(entry => new ItemFile(Path.Combine(directory, Path.GetFileName(entry?.Url ?? "")))).ToList();
         return files.Find(static file => !File.Exists(file.Path)) is { } missing
             ? throw Invalid(missing.Path, "The file is missing, although the manifest lists it. Download it again.")
-            : new ImportSource(null, files);
+            : new ImportSource(DefaultTableOf(directory), files);
     }
 
     // Returns the topmost directories that have one of some files.
@@ -126,7 +138,7 @@ internal sealed class ImportSources
         TextFile? file = null;
         try
         {
-            file = await TextFile.Open(File.OpenRead(path), cancel);
+            file = await TextFile.Open(File.OpenRead(path), cancel).ConfigureAwait(false);
             if (format != ReadContext.Csv && FileKinds.IsDocument(file.Head, format == ReadContext.PlainJson))
                 AddDocument(path, file);
             else AddItems(path, file, isTyped: format is null or ReadContext.DynamoDbJson);
@@ -137,23 +149,27 @@ internal sealed class ImportSources
         }
         finally
         {
-            if (file is { IsPipe: false }) await file.Text.DisposeAsync();
+            if (file is { IsPipe: false }) await file.Text.DisposeAsync().ConfigureAwait(false);
         }
     }
 
     private void AddItems(string path, TextFile file, bool isTyped)
     {
         var opened = file.IsPipe ? file : null;
-        var definition = isTyped ? FileKinds.LeadingDefinition(file.Head) : null;
+        var mayDefine = isTyped || UsesFileNames;
+        var definition = mayDefine ? FileKinds.LeadingDefinition(file.Head) : null;
         if (definition is (var table, var schema, IsAlone: false, HasItems: false))
         {
             _others.Add(new ImportSource(table, [new ItemFile(path) { Opened = opened, DefinedTable = table }])
             {
-                Define = name => FileSchema.Read(path, schema, name),
+                Define = name => FileSchema.Read($"{path}:1", schema, name),
             });
         }
+        else if (definition is { HasItems: true }) throw new InvalidDataException(FileKinds.MixedDefinitionError);
+        else if (definition is not null || (mayDefine && FileKinds.IsDefinitionFile(file.Head)))
+            _others.AddRange(DefinitionFile.Read(path, file.Text));
         else if (isTyped && FileKinds.RejectText(file.Head) is { } error) throw new InvalidDataException(error);
-        else _others.Add(new ImportSource(null, [new ItemFile(path) { Opened = opened }]));
+        else _others.Add(new ImportSource(DefaultTableOf(path), [new ItemFile(path) { Opened = opened }]));
     }
 
     private void AddDocument(string path, TextFile file)
@@ -200,7 +216,7 @@ internal sealed class ImportSources
     private static ImportSource Merge(IGrouping<string?, ImportSource> parts)
     {
         if (parts.Key is not { } name) throw Usage("The files do not name a table. Specify it with --table.");
-        if (!TableOptions.IsName(name)) throw Usage($"{Quote(name)} is not a valid table name. Use --table.");
+        if (!RequestReader.IsName(name)) throw Usage($"{Quote(name)} is not a valid table name. Use --table.");
         return new ImportSource(name, [.. parts.SelectMany(static part => part.Files)])
         {
             Define = parts.FirstOrDefault(static part => part.Define is not null)?.Define,
@@ -209,11 +225,11 @@ internal sealed class ImportSources
         };
     }
 
-    private sealed record Dump(DumpedTable Table);
+    internal sealed record Dump(DumpedTable Table);
 
-    private sealed record DumpedTable(string TableName);
+    internal sealed record DumpedTable(string TableName);
 
-    private sealed record Pipeline(List<PipelineEntry?> Entries);
+    internal sealed record Pipeline(List<PipelineEntry?> Entries);
 
-    private sealed record PipelineEntry(string Url);
+    internal sealed record PipelineEntry(string Url);
 }
