@@ -13,7 +13,7 @@
 #
 # For a local DynamoDB endpoint that accepts any credentials:
 #
-#   docker run -d -p 127.0.0.1:8000:8000 -e HTTP_HOST='*' -e DYNAMODB_PORT=8000 dynamo
+#   docker run -d -p 127.0.0.1:8000:8000 --no-healthcheck dynamo local --host 0.0.0.0
 FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:10.0 AS build
 ARG TARGETARCH
 RUN apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev
