@@ -44,7 +44,11 @@ internal sealed class DefinitionFile
         }
 
         if (reader._tables is not [var first, .. var others])
-            throw SourceException.Invalid(path, $"The CloudFormation template has no {Table} or {SimpleTable}.");
+        {
+            string[] reasons = [$"The template has no {Table} or {SimpleTable}.", .. reader._remarks];
+            throw SourceException.Invalid(path, string.Join(' ', reasons));
+        }
+
         return [first with { Remarks = reader._remarks }, .. others];
     }
 

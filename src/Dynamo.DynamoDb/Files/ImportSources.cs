@@ -74,7 +74,8 @@ internal sealed class ImportSources
         if (!UsesFileNames) return null;
         var name = Path.GetFileName(Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)));
         name = Path.GetFileNameWithoutExtension(name.EndsWith(".gz", StringComparison.Ordinal) ? name[..^3] : name);
-        return RequestReader.IsName(name) ? name : throw Invalid(path, "Name it after its table, such as orders.csv.");
+        return RequestReader.IsName(name) ? name : throw Invalid(
+            path, "It is not a template or a request. If it has items, name it after its table, such as orders.csv.");
     }
 
     private static ImportSource OpenDump(string directory)

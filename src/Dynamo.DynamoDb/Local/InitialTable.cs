@@ -60,7 +60,8 @@ internal sealed record InitialTable(TableDefinition Definition, IReadOnlyList<It
         var name = source.Table!;
         var table = source.Define?.Invoke(name) ?? throw SourceException.Invalid(
             source.Files is [var first, ..] ? first.Path : name,
-            $"No file defines the table {name}. Add its template or CreateTable request, or rename this file.");
+            $"It defines no table, and no other file defines the table {name} for its items. "
+            + "Add a template or a CreateTable request, or name this file after its table.");
         foreach (var remark in source.Remarks) note(FileMessages.Line(remark));
         var context = new ReadContext(
             table.Keys, table.Attributes, format, new Dictionary<string, string>(),
