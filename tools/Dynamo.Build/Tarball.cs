@@ -66,8 +66,10 @@ internal static partial class Tarball
         {
             var isWindows = runtime?.StartsWith("win-", StringComparison.Ordinal) == true;
             var suffix = runtime is null ? ".dll" : "";
-            var choice = $"_program={program}{suffix}\n"
-                + (name == "dynamo" ? $"if [ \"$1\" = local ]; then _program=Dynamo.Node{suffix}; fi\n" : "");
+
+            // Without the runtime's diagnostic socket, even a killed 'dynamo local' leaves no file behind.
+            var local = $"[ \"$1\" = local ] && _program=Dynamo.Node{suffix} && export DOTNET_EnableDiagnostics=0\n";
+            var choice = $"_program={program}{suffix}\n{(name == "dynamo" ? local : "")}";
             var script = runtime is null ? Launcher(choice)
                 : isWindows ? $"@\"%~dp0..\\lib\\{program}.exe\" %*\r\n"
                 : $"#!/bin/sh\n{choice}exec \"$(dirname \"$(readlink -f \"$0\")\")/../lib/$_program\" \"$@\"\n";
