@@ -229,7 +229,7 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
 
         Task Prepare(DynamoDbService service)
         {
-            service.Controls = controls;
+            service.Hooks = controls.Hooks;
             service.Store.Limits = new() { ExpiresPromptly = options.ExpiresPromptly };
             return Task.CompletedTask;
         }

@@ -82,9 +82,10 @@ internal static class LocalNode
     // This runs before the port opens, so a client that waits for the port instead of "ready:" finds the tables too.
     private static async Task Prepare(DynamoDbService service, List<InitialTable> tables)
     {
-        service.Controls = new TestControls();
-        service.ServesTestRoutes = true;
-        var existing = await service.Controls.Initialize(service, tables).ConfigureAwait(false);
+        var controls = new TestControls();
+        service.Hooks = controls.Hooks;
+        service.ServeTestRoute = http => TestRoutes.Serve(http, service, controls);
+        var existing = await controls.Initialize(service, tables).ConfigureAwait(false);
         foreach (var (table, items) in tables)
         {
             Console.Error.WriteLine(existing.Contains(table.Name)

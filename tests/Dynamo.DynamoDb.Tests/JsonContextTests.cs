@@ -16,7 +16,14 @@ public sealed class JsonContextTests
     [InlineData("Dynamo.Telemetry")]
     public void Generated_code_matches_reflection_even_if_a_member_is_missing_or_null(string assembly)
     {
-        var type = Assembly.Load(assembly).GetTypes().Single(static t => t.BaseType == typeof(JsonSerializerContext));
+        var contexts = Array.FindAll(
+            Assembly.Load(assembly).GetTypes(), static type => type.BaseType == typeof(JsonSerializerContext));
+        Assert.NotEmpty(contexts);
+        Assert.All(contexts, AssertMatchesReflection);
+    }
+
+    private static void AssertMatchesReflection(Type type)
+    {
         var context = (JsonSerializerContext)type.GetProperty("Default")!.GetValue(null)!;
         var options =
             new JsonSerializerOptions(context.Options) { TypeInfoResolver = new DefaultJsonTypeInfoResolver() };

@@ -9,5 +9,6 @@ public sealed class LayerTests() : LayerTest(
     ["Jobs"],
     ["Calls", "Items", "Indexes", "Queries", "Security"],
     ["Backups", "Offsite", "PartiQL", "Regions", "Replication", "Streams", "Sweep", "Tables", "Triggers", "Vectors"],
-    ["Transfers"],
+    ["Sources", "Transfers"],
+    ["Local"],
     ["Protocol"]);

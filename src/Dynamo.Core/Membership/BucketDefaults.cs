@@ -25,8 +25,7 @@ internal static class BucketDefaults
         return new HealthFinding(
             isChanged ? HealthSeverity.Note : HealthSeverity.Warning, "bucket_defaults", view.Self.Name,
             $"{view.Self} has {expected} in dynamo.buckets, but the cluster uses {actual}, {origin}.",
-            "Correct the file and restart the node, or change the cluster with "
-                + "'dynamo bucket-type update default NAME=VALUE'.");
+            "Correct the file and restart the node, or change the type default with 'dynamo bucket-type update'.");
     }
 
     private static string Describe(BucketProperties bucket) =>

@@ -77,11 +77,11 @@ internal sealed class DynamoDbService
 
     public JobRunner Jobs { get; }
 
-    /// <summary>The controls for tests, or null in a production node.</summary>
-    public TestControls? Controls { get; set; }
+    /// <summary>The hooks for tests, or null in a production node.</summary>
+    public TestHooks? Hooks { get; set; }
 
-    /// <summary>Whether the DynamoDB port has the <see cref="TestRoutes"/>.</summary>
-    public bool ServesTestRoutes { get; set; }
+    /// <summary>The handler of the <see cref="TestRoutes"/>, or null if the DynamoDB port has none.</summary>
+    public Microsoft.AspNetCore.Http.RequestDelegate? ServeTestRoute { get; set; }
 
     /// <summary>Runs a call that has arrived over any transport. Errors throw <see cref="ApiException"/>.</summary>
     public Task Run(

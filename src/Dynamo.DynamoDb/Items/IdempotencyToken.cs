@@ -19,7 +19,7 @@ internal sealed class IdempotencyToken(ApiCall call, string name)
     private const byte CommittedMark = 1, CanceledMark = 2;
     private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(10);
 
-    private readonly Key _key = Key.Of(TableType.Name, Bucket, call.Service.Controls?.TokenPrefix + name);
+    private readonly Key _key = Key.Of(TableType.Name, Bucket, call.Service.Hooks?.TokenPrefix + name);
     private readonly byte[] _hash = Hash(call.Request.Json);
 
     /// <summary>Returns the error for a call that has lost a race with another copy. SDKs retry it.</summary>

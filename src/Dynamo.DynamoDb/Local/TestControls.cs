@@ -9,10 +9,9 @@ internal sealed class TestControls
     private readonly TaskSlots _turn = new(1);
     private IReadOnlyList<InitialTable> _initial = [];
 
-    public InjectedFaults Faults { get; } = new();
+    public TestHooks Hooks { get; } = new();
 
-    /// <summary>The prefix of idempotency tokens, by which a reset makes all earlier ones unused.</summary>
-    public string TokenPrefix { get; private set; } = "";
+    public InjectedFaults Faults => Hooks.Faults;
 
     /// <summary>Sets the tables that a reset restores, and creates those that are missing.</summary>
     /// <returns>The names of the tables that exist already, which are left as they are.</returns>
@@ -38,7 +37,7 @@ internal sealed class TestControls
     public Task Reset(DynamoDbService service) => InTurn(async () =>
     {
         Faults.Clear();
-        TokenPrefix = $"{TableRuntime.NextUInt64():x16} ";
+        Hooks.TokenPrefix = $"{TableRuntime.NextUInt64():x16} ";
         var tables = await service.Catalog.List().ConfigureAwait(false);
         await TableStore.ForEach(tables, table => Delete(service, table), default).ConfigureAwait(false);
         foreach (var backup in await service.Catalog.ListArchive().ConfigureAwait(false))

@@ -14,12 +14,11 @@ internal static class TestRoutes
 
     public static bool Includes(HttpRequest request) => request.Path.StartsWithSegments("/_local");
 
-    public static async Task Serve(HttpContext http, DynamoDbService service, Authenticator authenticator)
+    public static async Task Serve(HttpContext http, DynamoDbService service, TestControls controls)
     {
         try
         {
-            _ = authenticator.CheckHeaders(http.Request);
-            if (await Run(http.Request, service, service.Controls!).ConfigureAwait(false) is not { } result)
+            if (await Run(http.Request, service, controls).ConfigureAwait(false) is not { } result)
             {
                 await HttpResponses.Text(http, 404, Routes).ConfigureAwait(false);
                 return;

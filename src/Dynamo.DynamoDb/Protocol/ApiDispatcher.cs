@@ -40,8 +40,8 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
     {
         if (_isStopping || service.Node.IsStopping()) context.Response.Headers.Connection = "close";
         if (TriggerCalls.Includes(context.Request)) return TriggerCalls.Reject(context);
-        if (service.ServesTestRoutes && TestRoutes.Includes(context.Request))
-            return TestRoutes.Serve(context, service, _authenticator);
+        if (service.ServeTestRoute is { } serve && TestRoutes.Includes(context.Request))
+            return ServeIfAllowed(context, serve);
         if (context.Request.Method == "POST") return Serve(context, grant: null);
         if (context.Request.Method is "GET" or "HEAD") return CheckHealth(context);
         // This includes the CORS preflight of an origin that is not listed.
@@ -59,6 +59,20 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
         _isStopping = true;
         while (Volatile.Read(ref _inFlight) > 0 && !limit.IsCancellationRequested)
             await Task.Delay(DrainPollInterval, TimeProvider.System, CancellationToken.None).ConfigureAwait(false);
+    }
+
+    private Task ServeIfAllowed(HttpContext context, RequestDelegate serve)
+    {
+        try
+        {
+            _ = _authenticator.CheckHeaders(context.Request);
+        }
+        catch (ApiException error)
+        {
+            return HttpResponses.Text(context, error.Status, error.Message);
+        }
+
+        return serve(context);
     }
 
     private async Task CheckHealth(HttpContext http)
@@ -116,7 +130,7 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
             var routed = Forwarding.Route(operation, service.Region, http.Request.Headers.Authorization);
             var running = service.Run(
                 routed, request, response.Json, http.Request.Headers["amz-sdk-invocation-id"],
-                service.Controls?.Faults.For(operation.Name, json.RootElement));
+                service.Hooks?.Faults.For(operation.Name, json.RootElement));
             await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             error = running.Exception?.InnerException as ApiException;
             if (error is null) await running.ConfigureAwait(false);

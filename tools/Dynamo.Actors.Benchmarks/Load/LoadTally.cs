@@ -41,7 +41,10 @@ internal sealed class LoadTally
     private static LoadLatencies? Of(LatencyHistogram seen)
     {
         return seen.Count == 0 ? null : new LoadLatencies(
-            seen.Count, Round(seen.Mean), At(0.5), At(0.99), At(0.999), Round(seen.Max)) { P90Ms = At(0.9) };
+            seen.Count, Round(seen.Mean), At(0.5), At(0.99), At(0.999), Round(seen.Max))
+        {
+            P90Ms = At(0.9),
+        };
 
         double At(double share) => Round(seen.Percentile(share));
     }
