@@ -20,7 +20,8 @@ public sealed class LocalPageTests : IDisposable
         var cli = Path.Combine(AppContext.BaseDirectory, "dynamo.dll").Replace(
             Path.Combine("tests", "Dynamo.Docs.Tests"), Path.Combine("src", "Dynamo.Cli"), StringComparison.Ordinal);
         var script = Save("dynamo", $"#!/bin/sh\nexec dotnet '{cli}' \"$@\"\n");
-        if (!OperatingSystem.IsWindows()) File.SetUnixFileMode(script, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        if (!OperatingSystem.IsWindows())
+            File.SetUnixFileMode(script, UnixFileMode.UserRead | UnixFileMode.UserExecute);
     }
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
@@ -53,7 +54,8 @@ public sealed class LocalPageTests : IDisposable
         Save("package.json", "{}");
         Save("orders.test.js", Block("js"));
         Assert.Contains(
-            "1 passed", await Run("node", RecipeFactAttribute.Jest, "--testTimeout=120000", "--no-cache", "--no-color"));
+            "1 passed",
+            await Run("node", RecipeFactAttribute.Jest, "--testTimeout=120000", "--no-cache", "--no-color"));
     }
 
     [RecipeFact("pytest")]

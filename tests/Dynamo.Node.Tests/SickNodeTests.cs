@@ -189,7 +189,8 @@ public sealed class SickNodeTests : IAsyncLifetime
         foreach (var node in targets)
         {
             await Eventually($"{NodeProcesses.Name(node)} has noticed the death", async () =>
-                (await _nodes.Membership.Seen(_nodes.Url(node)))?.Reachable.Contains(NodeProcesses.Name(Dead)) == false);
+                (await _nodes.Membership.Seen(_nodes.Url(node)))
+                    ?.Reachable.Contains(NodeProcesses.Name(Dead)) == false);
         }
 
         (_table.Targets, _table.MaxAttempts) = (targets, 1);

@@ -73,7 +73,8 @@ internal static class ClusterChecks
     {
         foreach (var certificate in NodeChecks.Certificates(name, report.Certificates, report.Clock ?? default))
             if (!certificate.NeedsAction) yield return Finding.Of(certificate);
-        if (report.MaxOpenFiles is { } files && MachineChecks.CheckOpenFiles(files, $" on {name}") is { Level: not "ok" } warning) yield return warning;
+        if (report.MaxOpenFiles is { } files
+            && MachineChecks.CheckOpenFiles(files, $" on {name}") is { Level: not "ok" } warning) yield return warning;
     }
 
     // In last-write-wins buckets, clock skew can make an older write win.

@@ -69,7 +69,8 @@ internal sealed class MembershipChangeMonitor(NodeClient committer, NodeAccess? 
     }
 
     /// <summary>Queries each node's progress, and returns the results in the order of the membership.</summary>
-    public Task<NodeChangeProgress[]> QueryAll(ClusterResponse cluster, MembershipDocument membership, CancellationToken cancel) =>
+    public Task<NodeChangeProgress[]> QueryAll(
+        ClusterResponse cluster, MembershipDocument membership, CancellationToken cancel) =>
         Task.WhenAll(membership.Nodes.Select(row => row.Name == cluster.Self
             ? Task.FromResult(ProgressOf(row.Name, membership))
             : row.Step == "gone" ? Task.FromResult(new NodeChangeProgress(row.Name, "gone", 0, true))

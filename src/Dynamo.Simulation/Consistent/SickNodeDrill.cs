@@ -128,8 +128,8 @@ internal sealed class SickNodeDrill(Simulator simulator, Action runLoad)
     {
         foreach (var put in changes.OfType<StoreChange.PutCell>())
         {
-            if (put.Name.Split('/') is not ["group", var index, _] || GroupState.Decode(put.Bytes.Span) is not { } state)
-                continue;
+            if (put.Name.Split('/') is not ["group", var index, _]
+                || GroupState.Decode(put.Bytes.Span) is not { } state) continue;
             _moves.OnState(node, new PartitionId(int.Parse(index, null)), state.Report);
             _onRole?.Invoke(node, state.Report.Role);
         }

@@ -113,7 +113,8 @@ public sealed class TransactionToolTests : CopyFixture
             return await HasMetric("dynamo_transaction_locks 1");
         });
         await Eventually("the gauge rises", async () => await HasMetric("dynamo_transactions_stalled 1"));
-        Assert.Contains("their keys are locked: 1 on node1.", Exits(1, await Run(cluster, "status")).Text);
+        var status = Exits(1, await Run(cluster, "status", "--verbose"));
+        Assert.Contains("their keys are locked: 1 on node1.", status.Text);
 
         cluster.Restart("node2");
         await Eventually("the lock is released", async () => await HasMetric("dynamo_transaction_locks 0"));

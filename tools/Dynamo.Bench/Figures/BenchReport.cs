@@ -51,7 +51,8 @@ internal sealed record BenchReport(
     {
         yield return "";
         yield return $"{Rounds.Count} rounds; medians, latencies in ms; {Machine}";
-        yield return $"{"",-40}{"ops/s",9}{"min",9}{"max",9}{string.Concat(Columns.Select(static c => $"{c.Head,10}"))}";
+        yield return $"{"",-40}{"ops/s",9}{"min",9}{"max",9}"
+            + $"{string.Concat(Columns.Select(static c => $"{c.Head,10}"))}";
         foreach (var (name, figures) in Summary.Where(static s => s.Value.ContainsKey(Sample.OpsPerSecond)))
         {
             var ops = figures[Sample.OpsPerSecond];

@@ -46,7 +46,8 @@ internal sealed record Comparison(string Of, string To, string Figure, Goal? Goa
 internal sealed record Goal(string Description, Func<double, bool> IsMet)
 {
     /// <summary>Requires a minimum ratio.</summary>
-    public static Goal AtLeast(double least) => new(FormattableString.Invariant($">= {least}"), ratio => ratio >= least);
+    public static Goal AtLeast(double least) =>
+        new(FormattableString.Invariant($">= {least}"), ratio => ratio >= least);
 
     /// <summary>Requires a maximum ratio.</summary>
     public static Goal AtMost(double most) => new(FormattableString.Invariant($"<= {most}"), ratio => ratio <= most);

@@ -38,12 +38,14 @@ internal sealed record Sample(string Name, IReadOnlyDictionary<string, double> F
     private static Sample Of(string name, LoadCounts counts)
     {
         List<(string, double)> figures = [(OpsPerSecond, counts.OpsPerSecond)];
-        foreach (var (kind, took) in (ReadOnlySpan<(string, LoadLatencies?)>)[("", counts.All), ("get_", counts.Gets), ("put_", counts.Puts)])
+        foreach (var (kind, took) in (ReadOnlySpan<(string, LoadLatencies?)>)
+            [("", counts.All), ("get_", counts.Gets), ("put_", counts.Puts)])
         {
             if (took is null) continue;
             figures.AddRange(
             [
-                ($"{kind}mean_ms", took.MeanMs), ($"{kind}p50_ms", took.P50Ms), ($"{kind}p90_ms", took.P90Ms), ($"{kind}p99_ms", took.P99Ms),
+                ($"{kind}mean_ms", took.MeanMs), ($"{kind}p50_ms", took.P50Ms), ($"{kind}p90_ms", took.P90Ms),
+                ($"{kind}p99_ms", took.P99Ms),
                 ($"{kind}p999_ms", took.P999Ms), ($"{kind}max_ms", took.MaxMs),
             ]);
         }

@@ -76,7 +76,7 @@ public sealed class SickNodeTests
 
         var report = Assert.IsType<SafetyReport>(c.Cluster.Execute(c.Nodes[0], new SafetyRequest()));
 
-        Assert.Contains(report.ObstaclesToStop(c.Nodes[3]), static problem => problem.Message.Contains("keeps failing"));
+        Assert.Contains(report.ObstaclesToStop(c.Nodes[3]), static found => found.Message.Contains("keeps failing"));
         Assert.Empty(report.ObstaclesToStop(c.Nodes[4]));
     }
 
@@ -243,7 +243,7 @@ public sealed class SickNodeTests
     ];
 
     private static List<string?> Stalls(HealingCluster c) => [.. c.Cluster.Observations
-        .Select(static seen => seen.Observation).OfType<Observation.StoreStalled>().Select(static stall => stall.Error)];
+        .Select(static seen => seen.Observation).OfType<Observation.StoreStalled>().Select(static s => s.Error)];
 
     private static List<Message> Sent(HealingCluster c)
     {
