@@ -61,7 +61,7 @@ public sealed partial class TutorialTests : IAsyncLifetime
                 lines = await ReadUntil(Ended, output.Reader);
 
                 // The only status that the page shows is that of a cluster with a dead node.
-                var code = step.Command == "dynamo status" ? 1 : 0;
+                var code = step.Command is "dynamo status" or "dynamo status --verbose" ? 1 : 0;
                 Assert.True(lines[^1] == $"{Ended}{code}", $"$ {step.Command}\n{string.Join('\n', lines)}");
                 lines.RemoveAt(lines.Count - 1);
             }
