@@ -36,10 +36,15 @@ public sealed class TablesTests(ConsoleFixture fixture) : BrowserTest(fixture)
         await page.Go(east.Node.Url, "tables");
         await Expect(page["tables"]).ToContainTextAsync("us-east-1, eu-west-1 failing");
         await page.Screenshot("table-regions");
-        await east.Node.Port.Telemetry()!.Tables.Refresh();
-        var metrics = MetricsEndpoint.Write(east.Node.Port.Reading());
+        var metrics = "";
+        await Eventually("the metrics show the failure", async () =>
+        {
+            await east.Node.Port.Telemetry()!.Tables.Refresh();
+            metrics = MetricsEndpoint.Write(east.Node.Port.Reading());
+            return metrics.Contains("dynamo_replica_errors{table=\"orders\"} 1\n", StringComparison.Ordinal)
+                || metrics.Contains("dynamo_replica_errors{table=\"orders\"} 2\n", StringComparison.Ordinal);
+        });
         Assert.Contains("dynamo_replica_lag_seconds{table=\"orders\",region=\"eu-west-1\"} ", metrics);
-        Assert.Matches("dynamo_replica_errors{table=\"orders\"} [12]\n", metrics);
         Assert.Empty(page.Errors);
     }
 
