@@ -46,6 +46,13 @@ internal static class DiskSync
         else if (TryData(file) is var error and not 0) throw ErrorOf(error, path);
     }
 
+    /// <summary>Works like <see cref="Data"/>, but skips the slow flush of the drive's cache on macOS.</summary>
+    public static void Step(SafeFileHandle file, string path)
+    {
+        if (!OperatingSystem.IsMacOS()) Data(file, path);
+        else if (Call(Sync, file) is var error and not 0) throw ErrorOf(error, path);
+    }
+
     /// <summary>Attempts to make a file's content and length durable. Returns the error number or 0. Unix only.</summary>
     public static int TryData(SafeFileHandle file)
     {

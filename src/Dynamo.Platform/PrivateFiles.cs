@@ -23,11 +23,16 @@ internal static class PrivateFiles
 
     /// <summary>Opens an unbuffered stream with a mode that may create the file.</summary>
     public static FileStream Open(
-        string path, FileMode mode, FileAccess access = FileAccess.ReadWrite, FileShare share = FileShare.None)
+        string path, FileMode mode, FileAccess access = FileAccess.ReadWrite, FileShare share = FileShare.None) =>
+        new(path, OptionsFor(mode, access, share));
+
+    /// <summary>Returns the options of <see cref="Open"/>.</summary>
+    public static FileStreamOptions OptionsFor(
+        FileMode mode, FileAccess access = FileAccess.ReadWrite, FileShare share = FileShare.None)
     {
         var options = new FileStreamOptions { Mode = mode, Access = access, Share = share, BufferSize = 0 };
         if (!OperatingSystem.IsWindows()) options.UnixCreateMode = OwnerFile;
-        return new FileStream(path, options);
+        return options;
     }
 
     /// <summary>Creates an unbuffered file in the temporary directory, which does not outlive the process.</summary>

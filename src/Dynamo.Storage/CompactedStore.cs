@@ -73,6 +73,14 @@ public static class CompactedStore
             if (DiskSpace.Free(Path.GetDirectoryName(path)!) is { } free && free < needed)
                 throw new StorageOpenException(
                     $"There is no room to compact {path}: it needs {needed >> 20} MiB of temporary space, and the disk has {free >> 20} MiB left.");
+            // The statement opens the copy itself, as the first attached database.
+            var isSteady = false;
+            store.Handle.OnProgress(instructions: 32, () =>
+            {
+                if (isSteady || store.Handle.FileOf(NativeFile.Database, 2) is not { IsOpen: true } file) return;
+                file.SyncInSteps();
+                isSteady = true;
+            });
             // The copy inherits the key, and the check below opens it with that key.
             using var copy = new Statement(store.Handle, "VACUUM INTO ?1");
             copy.Bind(1, draft).Run();

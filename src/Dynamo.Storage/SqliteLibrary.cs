@@ -67,10 +67,11 @@ internal static class SqliteLibrary
     }
 
     /// <summary>Calls <c>sqlite3_file_control</c> for an operation that returns a file pointer.</summary>
-    [DllImport("e_sqlite3", EntryPoint = "sqlite3_file_control", CallingConvention = CallingConvention.Cdecl,
-        BestFitMapping = false, ThrowOnUnmappableChar = true)]
-    internal static extern int FileControl(
-        nint connection, [MarshalAs(UnmanagedType.LPUTF8Str)] string database, int operation, out nint file);
+    [DllImport("e_sqlite3", EntryPoint = "sqlite3_file_control", CallingConvention = CallingConvention.Cdecl)]
+    internal static extern int FileControl(nint connection, nint databaseName, int operation, out nint file);
+
+    [DllImport("e_sqlite3", EntryPoint = "sqlite3_db_name", CallingConvention = CallingConvention.Cdecl)]
+    internal static extern nint DatabaseName(nint connection, int database);
 
     [DllImport("libc", EntryPoint = "gnu_get_libc_version")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]

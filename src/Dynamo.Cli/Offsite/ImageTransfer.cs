@@ -58,9 +58,9 @@ internal static class ImageTransfer
             if (!path.StartsWith(folder + Path.DirectorySeparatorChar, StringComparison.Ordinal))
                 throw timeline.Damaged(image.Index, []);
             PrivateFiles.CreateDirectory(Path.GetDirectoryName(path)!);
-            await using var file = PrivateFiles.Open(path, FileMode.CreateNew, FileAccess.Write, FileShare.None);
+            await using var file = new SteadyFile(path, FileMode.CreateNew);
             foreach (var chunk in chunks) await file.WriteAsync(await timeline.Get(chunk), cancel);
-            DiskSync.File(file);
+            file.Sync();
             DiskSync.ParentOf(path);
         }
     }

@@ -8,7 +8,7 @@ namespace Dynamo.DynamoDb;
 internal sealed class ItemFileWriter : IDisposable
 {
     private readonly string _path;
-    private readonly FileStream _file;
+    private readonly SteadyFile _file;
     private readonly Stream _text;
     private readonly JsonItemWriter _json;
     private readonly XxHash128 _digest = new();
@@ -17,7 +17,7 @@ internal sealed class ItemFileWriter : IDisposable
     public ItemFileWriter(string path, bool isCompressed)
     {
         _path = path;
-        _file = PrivateFiles.Open(path, FileMode.Create, FileAccess.Write);
+        _file = new SteadyFile(path, FileMode.Create);
         _text = isCompressed ? new GZipStream(_file, CompressionLevel.Optimal, leaveOpen: true) : _file;
         _json = new JsonItemWriter(_text);
     }
@@ -40,7 +40,7 @@ internal sealed class ItemFileWriter : IDisposable
     {
         _json.Flush();
         if (_text != _file) await _text.DisposeAsync().ConfigureAwait(false);
-        DiskSync.File(_file);
+        _file.Sync();
         await _file.DisposeAsync().ConfigureAwait(false);
 
         var (digest, lines) = (new XxHash128(), 0L);

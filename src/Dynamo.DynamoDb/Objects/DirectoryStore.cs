@@ -136,10 +136,10 @@ internal sealed class DirectoryStore(string root, string keyPrefix = "") : IObje
         var temporary = Path.Join(Path.GetDirectoryName(path), Unfinished + Path.GetRandomFileName());
         try
         {
-            using (var file = PrivateFiles.Open(temporary, FileMode.CreateNew))
+            using (var file = new SteadyFile(temporary, FileMode.CreateNew))
             {
                 file.Write(content);
-                DiskSync.File(file);
+                file.Sync();
             }
 
             Rename.File(temporary, path, overwrite: true);

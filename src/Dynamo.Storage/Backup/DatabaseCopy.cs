@@ -24,6 +24,7 @@ internal static class DatabaseCopy
         var pageBytes = from.Number("PRAGMA page_size");
         OpenStores.BeginSnapshot(from, source);
         using var to = Connection.Open(target, key, readOnly: false);
+        to.Handle.FileOf(NativeFile.Database).SyncInSteps();
         using var copy = from.Handle.BackUpTo(to.Handle);
         var log = new LogGrowth(source);
         var watch = Stopwatch.StartNew();

@@ -157,12 +157,7 @@ public static class RestoredFolder
     internal static void CopyFiles(BackupManifest manifest, string from, string staging)
     {
         foreach (var file in manifest.Files)
-        {
-            // A copy has the mode of its source.
-            File.Copy(Path.Combine(from, file.Name), Path.Combine(staging, file.Name));
-            PrivateFiles.TryRestrict(Path.Combine(staging, file.Name));
-            DiskSync.File(Path.Combine(staging, file.Name));
-        }
+            SteadyFile.Copy(Path.Combine(from, file.Name), Path.Combine(staging, file.Name));
     }
 
     // Converts on the way, so that no plaintext reaches the node's disk.

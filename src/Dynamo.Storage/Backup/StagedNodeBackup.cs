@@ -17,7 +17,7 @@ internal sealed class StagedNodeBackup : IDisposable
 {
     private const string StagingName = "dynamo-backup.part", OldName = "dynamo-backup.old";
     private readonly string _current, _staging, _old;
-    private readonly FileStream _store;
+    private readonly SteadyFile _store;
 
     /// <summary>Opens the staged backup of a node, creating it if necessary.</summary>
     /// <exception cref="IOException">The directory cannot be used.</exception>
@@ -26,7 +26,7 @@ internal sealed class StagedNodeBackup : IDisposable
         _current = Recover(folder, node.Name);
         _staging = Path.Combine(PrivateFiles.CreateDirectory(Path.Combine(folder, StagingName)), node.Name);
         _old = Path.Combine(folder, OldName, node.Name);
-        // An earlier version may have left the directory, or the file that is copied, readable by everyone.
+        // An earlier version may have left the directory or the file readable by everyone.
         PrivateFiles.TryRestrict(PrivateFiles.CreateDirectory(_staging));
         var store = Path.Combine(_staging, SqliteEngine.FileName);
         var encrypted = EncryptedFiles.In(_staging).Encrypted;
@@ -40,7 +40,7 @@ internal sealed class StagedNodeBackup : IDisposable
         File.Delete(store + "-wal");
         File.Delete(store + ".new");
         File.Delete(Path.Combine(_staging, BackupManifest.FileName));
-        _store = PrivateFiles.Open(store, FileMode.OpenOrCreate);
+        _store = new SteadyFile(store, FileMode.OpenOrCreate);
     }
 
     /// <summary>The staging directory.</summary>
@@ -79,7 +79,7 @@ internal sealed class StagedNodeBackup : IDisposable
     public BackupManifest Finish(long bytes, BackupMark mark, string runtime, DataKey? key = null)
     {
         _store.SetLength(bytes);
-        DiskSync.File(_store);
+        _store.Sync();
         Dispose();
         var contents = Check(_store.Name, mark, key);
         if (key is not null)
@@ -122,7 +122,19 @@ internal sealed class StagedNodeBackup : IDisposable
         RemoveParentIfEmpty(_staging);
     }
 
-    public void Dispose() => _store.Dispose();
+    public void Dispose()
+    {
+        _store.Dispose();
+        try
+        {
+            // The next run would hash the cached content, and so would not download what the disk has lost.
+            if (_store.HasFailed) File.Delete(_store.Name);
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        {
+            // The failed sync is the error worth reporting.
+        }
+    }
 
     private static void RemoveParentIfEmpty(string path)
     {
@@ -136,7 +148,8 @@ internal sealed class StagedNodeBackup : IDisposable
         try
         {
             // On a copy-on-write file system this takes neither time nor space.
-            File.Copy(last, copy, overwrite: true);
+            File.Delete(copy);
+            SteadyFile.Copy(last, copy);
             Rename.File(copy, store);
         }
         catch (IOException)

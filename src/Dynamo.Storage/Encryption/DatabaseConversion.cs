@@ -37,6 +37,7 @@ internal static class DatabaseConversion
         List<(string Table, Digest Digest)> tables;
         using (var copy = Connection.Open(target, key, readOnly: false))
         {
+            copy.Handle.FileOf(NativeFile.Database).SyncInSteps();
             // An incomplete copy is discarded, so it needs no journal.
             copy.Execute("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; BEGIN");
             tables = CreateSchema(source, copy).ConvertAll(table => (table, Scan(source, table, copy)));

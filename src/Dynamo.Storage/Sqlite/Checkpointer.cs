@@ -11,6 +11,8 @@ namespace Dynamo.Storage;
 /// So it copies about 50 pages at a time, and when the log reaches its limit (4,000 pages by default) the writer
 /// copies the last few between two transactions. SQLite syncs the database only in a checkpoint that no commit has
 /// overlapped, so the last round here must be short. Otherwise the writer would sync the pages of all rounds.
+/// A long reader, such as a backup, holds all checkpoints back. This thread then copies the backlog, and syncs it in
+/// small steps.
 /// </remarks>
 internal sealed class Checkpointer : IDisposable
 {
@@ -33,6 +35,7 @@ internal sealed class Checkpointer : IDisposable
     private long _pagesSinceCatchUp;
     private int _pages;
     private long _pausedUntil;
+    private bool _isHeldBack;
     private volatile bool _closing, _running, _writerMayFinish;
     private volatile string? _error;
 
@@ -121,17 +124,19 @@ internal sealed class Checkpointer : IDisposable
             var connection = _connection ??= Open();
             _options.BeforeCheckpoint?.Invoke(connection.Handle);
             using var exclusive = _checkpointing.EnterScope();
+            connection.Handle.FileOf(NativeFile.Database).SyncInSteps(_isHeldBack);
             for (var (round, done) = (0, 0); round < MaxRounds && !_closing; round++)
             {
                 var code = connection.Handle.Checkpoint(out var inLog, out var copied);
                 if (code == raw.SQLITE_BUSY) return null;
                 connection.Handle.Check(code);
+                _isHeldBack = inLog - copied > _options.CheckpointPages;
                 if (inLog < _options.CheckpointPages) return null;
                 if (inLog - done <= MaxPagesForWriter) break;
                 done = copied;
             }
 
-            _writerMayFinish = true;
+            _writerMayFinish = !_isHeldBack;
             return null;
         }
         catch (SqliteFailure e)

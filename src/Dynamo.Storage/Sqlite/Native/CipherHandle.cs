@@ -21,6 +21,9 @@ internal sealed unsafe class CipherHandle : SqliteHandle
 
     private readonly Database _database;
 
+    // SQLite's pointer does not keep the delegate alive.
+    private ProgressHandler? _progress;
+
     private CipherHandle(Database database) => _database = database;
 
     public override bool InTransaction => sqlite3_get_autocommit(_database) == 0;
@@ -97,11 +100,22 @@ internal sealed unsafe class CipherHandle : SqliteHandle
         return backup == 0 ? throw target.LastFailure() : new CipherBackup(backup);
     }
 
-    public override NativeFile FileOf(int which)
+    public override NativeFile FileOf(int which, int database = 0)
     {
-        Check(sqlite3_file_control(_database, Main, which, out var file));
+        if (sqlite3_db_name(_database, database) is var name && name == 0) return default;
+        Check(sqlite3_file_control(_database, name, which, out var file));
         // The library's file decrypts what it reads. Its second field (sqlite3mc_file.pFile) is the file that it wraps.
         return new NativeFile(new NativeFile(file).IsOpen ? Marshal.ReadIntPtr(file, nint.Size) : 0);
+    }
+
+    public override void OnProgress(int instructions, Action handler)
+    {
+        _progress = _ =>
+        {
+            handler();
+            return 0;
+        };
+        sqlite3_progress_handler(_database, instructions, _progress, 0);
     }
 
     public override void Dispose() => _database.Dispose();

@@ -20,6 +20,10 @@ internal static unsafe class CipherLibrary
         if (Connection.Vfs is { } vfs) _ = sqlite3mc_vfs_create(Utf8(vfs), 0);
     }));
 
+    /// <summary>A progress handler, which returns 0 to continue the statement.</summary>
+    [UnmanagedFunctionPointer(Cdecl)]
+    internal delegate int ProgressHandler(nint argument);
+
     /// <summary>The reason why the library cannot be loaded, with the remedy; null if it can.</summary>
     public static string? Error => LoadError.Value;
 
@@ -88,7 +92,14 @@ internal static unsafe class CipherLibrary
         Database db, byte[] name, int mode, out int log, out int copied);
 
     [DllImport(Name, CallingConvention = Cdecl)]
-    internal static extern int sqlite3_file_control(Database db, byte[] name, int operation, out nint file);
+    internal static extern int sqlite3_file_control(Database db, nint name, int operation, out nint file);
+
+    [DllImport(Name, CallingConvention = Cdecl)]
+    internal static extern nint sqlite3_db_name(Database db, int database);
+
+    [DllImport(Name, CallingConvention = Cdecl)]
+    internal static extern void sqlite3_progress_handler(
+        Database db, int instructions, ProgressHandler handler, nint argument);
 
     [DllImport(Name, CallingConvention = Cdecl)]
     internal static extern int sqlite3_prepare_v2(

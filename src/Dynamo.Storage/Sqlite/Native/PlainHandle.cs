@@ -67,11 +67,21 @@ internal sealed class PlainHandle : SqliteHandle
         return backup.IsInvalid ? throw target.LastFailure() : new PlainBackup(backup);
     }
 
-    public override NativeFile FileOf(int which)
+    public override NativeFile FileOf(int which, int database = 0)
     {
-        Check(SqliteLibrary.FileControl(Raw.DangerousGetHandle(), "main", which, out var file));
+        if (SqliteLibrary.DatabaseName(Raw.DangerousGetHandle(), database) is var name && name == 0) return default;
+        Check(SqliteLibrary.FileControl(Raw.DangerousGetHandle(), name, which, out var file));
         return new NativeFile(file);
     }
+
+    public override void OnProgress(int instructions, Action handler) => raw.sqlite3_progress_handler(
+        Raw, instructions,
+        _ =>
+        {
+            handler();
+            return 0;
+        },
+        null);
 
     public override void Dispose() => Raw.Dispose();
 

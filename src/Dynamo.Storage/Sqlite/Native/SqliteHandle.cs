@@ -45,8 +45,12 @@ internal abstract class SqliteHandle : IDisposable
 
     /// <summary>Returns the database file or the write-ahead log, whose reads return the bytes on disk.</summary>
     /// <param name="which"><see cref="NativeFile.Database"/> or <see cref="NativeFile.Log"/>.</param>
+    /// <param name="database">0 for the main database, or from 2 for an attached one, which need not exist.</param>
     /// <exception cref="SqliteFailure">The library does not provide it.</exception>
-    public abstract NativeFile FileOf(int which);
+    public abstract NativeFile FileOf(int which, int database = 0);
+
+    /// <summary>Sets a function that statements call after every few instructions. It must not throw.</summary>
+    public abstract void OnProgress(int instructions, Action handler);
 
     public abstract void Dispose();
 
