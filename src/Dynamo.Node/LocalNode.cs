@@ -88,9 +88,12 @@ internal static class LocalNode
         var existing = await controls.Initialize(service, tables).ConfigureAwait(false);
         foreach (var (table, items) in tables)
         {
-            Console.Error.WriteLine(existing.Contains(table.Name)
-                ? $"The table {table.Name} exists, and is left as it is until a reset."
-                : $"Created the table {table.Name} with {FileMessages.Count(items.Count, "item")}.");
+            if (existing.Find(other => other.Name == table.Name) is not { } found)
+                Print($"Created the table {table.Name} with {FileMessages.Count(items.Count, "item")}.");
+            else if (FileSchema.Mismatch(table, found) is { } what)
+                Warn($"The table {table.Name} exists, and lacks the {what} that --init defines until a reset.");
+            else
+                Print($"The table {table.Name} exists, and is left as it is until a reset.");
         }
     }
 
@@ -99,5 +102,7 @@ internal static class LocalNode
         if (logged.Level >= EventLevel.Warning) Warn(logged.Sentence);
     }
 
-    private static void Warn(string message) => Console.Error.WriteLine($"Warning: {message}");
+    private static void Warn(string message) => Print($"Warning: {message}");
+
+    private static void Print(string message) => Console.Error.WriteLine(message);
 }

@@ -24,6 +24,7 @@ internal sealed class TableImport(TableRun run, ImportErrors errors, ImportOptio
         var found = await _tables.Describe(name, cancel);
         var table = found ?? await Create(name, Define(source), cancel);
         TableSelection.RequireFilled(table);
+        if (source.DefinedAt is { } place) CheckDefinition(place, Define(source)!, found);
         foreach (var remark in source.Remarks) errors.Note(TableSelection.Subject(name), remark);
         var tally = new CopyTally(TableSelection.BucketOf(name));
         run.Report.Begin(tally);
@@ -71,6 +72,29 @@ internal sealed class TableImport(TableRun run, ImportErrors errors, ImportOptio
         catch (SourceException error)
         {
             throw ImportErrors.FailureOf(error);
+        }
+    }
+
+    private void CheckDefinition(string place, TableDefinition defined, TableDefinition? found)
+    {
+        var subject = TableSelection.Subject(defined.Name);
+        if (found is null)
+        {
+            if (defined.TimeToLive is { } ttl)
+                errors.Note(subject, $"{place} enables TTL, so items expire by their attribute {ttl.Attribute}.");
+        }
+        else if (!found.Keys.SequenceEqual(defined.Keys))
+        {
+            throw ImportErrors.FailureOf(SourceException.Invalid(
+                place, $"The table {found.Name} exists with another key. Delete it, or choose a name with --table."));
+        }
+        else if (FileSchema.Mismatch(defined, found) is { } what)
+        {
+            errors.Note(subject, $"The table exists, and is left without the {what} that {place} defines.");
+        }
+        else
+        {
+            run.Report.Print($"{subject}: the table exists already.");
         }
     }
 

@@ -5,6 +5,9 @@ namespace Dynamo.DynamoDb;
 /// <summary>A table of <c>--init</c> with its items, which are validated once and kept for every reset.</summary>
 internal sealed record InitialTable(TableDefinition Definition, IReadOnlyList<Item> Items)
 {
+    /// <summary>The tag of a table until it has all its items. It reveals an interrupted load.</summary>
+    public const string LoadingTag = "dynamo:loading";
+
     private static readonly JsonElement NoParameters = JsonElement.Parse("{}");
 
     /// <summary>Reads the tables in the files and directories that <c>dynamo import</c> accepts.</summary>
@@ -36,7 +39,7 @@ internal sealed record InitialTable(TableDefinition Definition, IReadOnlyList<It
         {
             Indexes = [.. table.Indexes.Select(static index => index with { IsBackfilling = false })],
             IsDeletionProtected = source.IsDeletionProtected,
-            Tags = source.Tags,
+            Tags = Items.Count == 0 ? source.Tags : source.Tags.SetItem(LoadingTag, ""),
             Settings = source.Settings,
             CreatedAt = service.Time.GetUtcNow(),
             Region = service.Catalog.Region,
@@ -44,7 +47,10 @@ internal sealed record InitialTable(TableDefinition Definition, IReadOnlyList<It
         if (source.History?.EnabledStream() is { } stream)
             table = await service.Histories.Begin(table, stream.ViewType).ConfigureAwait(false);
         table = await new IndexConversion(service).Create(table).ConfigureAwait(false);
+        if (Items.Count == 0) return;
         await service.Store.Change(Items, Put, CancellationToken.None).ConfigureAwait(false);
+        await service.Catalog.TryChange(table, static loaded => loaded with { Tags = loaded.Tags.Remove(LoadingTag) })
+            .ConfigureAwait(false);
 
         async Task Put(Item item)
         {

@@ -13,21 +13,31 @@ internal sealed class TestControls
 
     public InjectedFaults Faults => Hooks.Faults;
 
-    /// <summary>Sets the tables that a reset restores, and creates those that are missing.</summary>
-    /// <returns>The names of the tables that exist already, which are left as they are.</returns>
-    public async Task<List<string>> Initialize(DynamoDbService service, IReadOnlyList<InitialTable> tables)
+    /// <summary>Sets the tables that a reset restores, and creates those that are missing or partly loaded.</summary>
+    /// <returns>The tables that exist already, which are left as they are.</returns>
+    /// <exception cref="SourceException">A partly loaded table is not among the given ones.</exception>
+    public async Task<List<TableDefinition>> Initialize(DynamoDbService service, IReadOnlyList<InitialTable> tables)
     {
-        List<string> existing = [];
+        List<TableDefinition> existing = [];
         await InTurn(async () =>
         {
             var startedAt = service.Time.GetTimestamp();
             await TableOperations.CreateType(service, () => service.Time.GetElapsedTime(startedAt) > StartTimeout)
                 .ConfigureAwait(false);
-            var names = (await service.Catalog.List().ConfigureAwait(false))
-                .Where(static table => !table.IsDeleting).Select(static table => table.Name);
-            existing.AddRange(tables.Select(static table => table.Definition.Name).Intersect(names));
+            foreach (var table in await service.Catalog.List().ConfigureAwait(false))
+            {
+                if (table.IsDeleting) continue;
+                if (!table.Tags.ContainsKey(InitialTable.LoadingTag)) existing.Add(table);
+                else if (tables.Any(initial => initial.Definition.Name == table.Name))
+                    await Delete(service, table).ConfigureAwait(false);
+                else
+                    throw new SourceException(
+                        $"The loading of the table {table.Name} was interrupted. Initialize it from its files again.");
+            }
+
             _initial = tables;
-            await Create(service, [.. tables.ExceptBy(existing, static table => table.Definition.Name)])
+            var names = existing.Select(static table => table.Name);
+            await Create(service, [.. tables.ExceptBy(names, static table => table.Definition.Name)])
                 .ConfigureAwait(false);
         }).ConfigureAwait(false);
         return existing;

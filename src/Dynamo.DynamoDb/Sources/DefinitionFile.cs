@@ -136,7 +136,8 @@ internal sealed class DefinitionFile
 
         // An invalid table is reported before any is created.
         var definition = FileSchema.Read(place, schema, name);
-        _tables.Add(new ImportSource(name, []) { Define = other => definition with { Name = other } });
+        _tables.Add(
+            new ImportSource(name, []) { Define = other => definition with { Name = other }, DefinedAt = place });
     }
 
     private void Remark(YamlNode at, string text) => _remarks.Add($"{_file.PlaceOf(at)}: {text}");

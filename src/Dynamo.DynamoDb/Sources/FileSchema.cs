@@ -33,6 +33,18 @@ internal sealed class FileSchema
         }
     }
 
+    /// <summary>Names what a table lacks of a definition, such as "key and TTL"; null if nothing.</summary>
+    public static string? Mismatch(TableDefinition defined, TableDefinition other)
+    {
+        List<string> parts = defined.Keys.SequenceEqual(other.Keys) ? [] : ["key"];
+        parts.AddRange(defined.Indexes.Where(index => other.FindIndex(index.Name)?.HasSchemaOf(index) != true)
+            .Select(static index => $"index {index.Name}"));
+        if (defined.History?.EnabledStream() is { } own && own.ViewType != other.History?.EnabledStream()?.ViewType)
+            parts.Add("stream");
+        if (defined.TimeToLive is { } ttl && ttl.Attribute != other.TimeToLive?.Attribute) parts.Add("TTL");
+        return parts.Count == 0 ? null : string.Join(" and ", parts);
+    }
+
     private static JsonElement? Member(JsonElement? json, string name) =>
         json is { } parent ? JsonInput.Member(parent, name) : null;
 

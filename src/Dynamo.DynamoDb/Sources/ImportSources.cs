@@ -13,6 +13,9 @@ internal sealed record ImportSource(string? Table, IReadOnlyList<ItemFile> Files
     /// <summary>Returns the definition of a missing table with a given name; null if there is no schema.</summary>
     public Func<string, TableDefinition>? Define { get; init; }
 
+    /// <summary>The file and line of the template or request that defines the table, or null.</summary>
+    public string? DefinedAt { get; init; }
+
     /// <summary>Whether there are incremental exports, all of which include the items that were replaced.</summary>
     public bool HasOldImages { get; init; }
 
@@ -218,9 +221,21 @@ internal sealed class ImportSources
     {
         if (parts.Key is not { } name) throw Usage("The files do not name a table. Specify it with --table.");
         if (!RequestReader.IsName(name)) throw Usage($"{Quote(name)} is not a valid table name. Use --table.");
+
+        // A template states what the user wants, whereas an export or a dump only describes an earlier table.
+        var explicitParts = parts.Where(static part => part.DefinedAt is not null).ToList();
+        var first = explicitParts.FirstOrDefault() ?? parts.FirstOrDefault(static part => part.Define is not null);
+        foreach (var other in explicitParts.Skip(1))
+        {
+            var (a, b) = (first!.Define!(name), other.Define!(name));
+            if ((FileSchema.Mismatch(a, b) ?? FileSchema.Mismatch(b, a)) is { } what)
+                throw Invalid(other.DefinedAt!, $"{first.DefinedAt} defines another {what} for {name}. Remove one.");
+        }
+
         return new ImportSource(name, [.. parts.SelectMany(static part => part.Files)])
         {
-            Define = parts.FirstOrDefault(static part => part.Define is not null)?.Define,
+            Define = first?.Define,
+            DefinedAt = first?.DefinedAt,
             HasOldImages = parts.Any(static part => part.HasOldImages),
             Remarks = [.. parts.SelectMany(static part => part.Remarks)],
         };

@@ -100,11 +100,49 @@ public sealed class TestControlsTests : TableCopyFixture
     [Fact]
     public async Task Import_creates_a_table_from_a_request_without_items()
     {
-        Exits(0, await ToolRun.Of(["import", "--url", _cluster["node1"].Url, "--from", PathOf("table.json")]));
+        Assert.Contains("enables TTL", await Import(0, "table.json"));
 
         var table = (await _sdk.DescribeTableAsync(Orders)).Table;
         Assert.Equal(StreamViewType.KEYS_ONLY, table.StreamSpecification.StreamViewType);
         Assert.Equal("ttl", (await _sdk.DescribeTimeToLiveAsync(Orders)).TimeToLiveDescription.AttributeName);
+    }
+
+    [Fact]
+    public async Task Import_reports_a_definition_that_differs_from_the_table_or_from_another_file()
+    {
+        await _cluster.InitializeTables(PathOf("table.json"));
+        await File.WriteAllTextAsync(PathOf("key.json"), Request.Replace("\"S\"", "\"N\""));
+        await File.WriteAllTextAsync(PathOf("ttl.json"), Request.Replace("\"ttl\"", "\"until\""));
+
+        Assert.Contains("exists already", await Import(0, "table.json", "table.json"));
+        Assert.Contains("exists with another key", await Import(1, "key.json"));
+        Assert.Contains("left without the TTL", await Import(0, "ttl.json"));
+        Assert.Contains("table.json:1 defines another TTL", await Import(1, "table.json", "ttl.json"));
+    }
+
+    [Fact]
+    public async Task A_table_whose_loading_has_failed_is_loaded_again_or_stops_the_start()
+    {
+        string[] files = [PathOf("table.json"), PathOf("orders.csv")];
+        await _cluster.InitializeTables(files);
+        var arn = (await _sdk.DescribeTableAsync(Orders)).Table.TableArn;
+        Assert.Empty((await _sdk.ListTagsOfResourceAsync(new() { ResourceArn = arn })).Tags);
+        await _sdk.DeleteItemAsync(Orders, Id("b"));
+        await _sdk.TagResourceAsync(
+            new() { ResourceArn = arn, Tags = [new() { Key = DynamoDb.InitialTable.LoadingTag, Value = "" }] });
+
+        var error = await Assert.ThrowsAsync<EmbeddedChangeException>(() => _cluster.InitializeTables());
+        Assert.Contains("orders was interrupted", error.Message);
+        await _cluster.InitializeTables(files);
+        Assert.Equal("a b", await Ids());
+    }
+
+    private async Task<string> Import(int exitCode, params string[] files)
+    {
+        var run = await ToolRun.Of(
+            ["import", "--url", _cluster["node1"].Url, .. files.SelectMany(file => new[] { "--from", PathOf(file) })]);
+        Exits(exitCode, run);
+        return run.Text + run.Error;
     }
 
     private static Dictionary<string, AttributeValue> Id(string id) => new() { ["id"] = new(id) };
