@@ -109,6 +109,7 @@ internal sealed class BenchCommand : RootCommand
     private readonly ListOption _events = new("--events", "events for availability", AvailabilityScenario.Events);
     private readonly ListOption _targets =
         new("--targets", "targets for availability and cold", AvailabilityScenario.Targets);
+    private readonly ListOption _operations = new("--operations", "operations for routine", RoutineScenario.Operations);
     private readonly ListOption _steps = new("--steps", "steps for the large scenarios", LargeOptions.AllSteps);
 
     private readonly Option<int> _valueBytes = new("--value-bytes")
@@ -160,7 +161,7 @@ internal sealed class BenchCommand : RootCommand
         [
             _rounds, _quick, _only, _seconds, _warmUp, _turns, _json, _out, _chart, _data, _beside,
             _workloads, _engine, _nodes, _stores, _rows, _events, _targets, _keys, _node, _load, _tool,
-            _steps, _valueBytes, _partitions, _rate, _vectors,
+            _steps, _valueBytes, _partitions, _rate, _vectors, _operations,
         ];
         foreach (var option in options) Add(option);
         var help = Options.OfType<HelpOption>().Single();
@@ -241,7 +242,7 @@ internal sealed class BenchCommand : RootCommand
         var workloads = CompareWorkload.Choose(parse.GetValue(_workloads), out var workloadError);
         var chart = parse.GetValue(_chart);
         error ??= workloadError ?? CheckChart(chart, scenarios) ?? _stores.Check(parse) ?? _rows.Check(parse);
-        error ??= _events.Check(parse) ?? _targets.Check(parse);
+        error ??= _events.Check(parse) ?? _targets.Check(parse) ?? _operations.Check(parse);
         var large = new LargeOptions(
             _steps.Selected(parse), parse.GetValue(_valueBytes), parse.GetValue(_partitions), parse.GetValue(_rate));
         error ??= _steps.Check(parse) ?? large.Validate();
@@ -269,6 +270,7 @@ internal sealed class BenchCommand : RootCommand
             Large = large,
             Vectors = parse.GetValue(_vectors)?.FullName,
             Events = _events.Selected(parse),
+            Operations = _operations.Selected(parse),
             Targets = _targets.Selected(parse),
             Engine = parse.GetRequiredValue(_engine),
             Nodes = nodes,
@@ -279,7 +281,7 @@ internal sealed class BenchCommand : RootCommand
         {
             var report = await new BenchRun(env, scenarios, rounds, (isJson ? Console.Error : Console.Out).WriteLine).Run(cancel.Token);
             await File.WriteAllTextAsync(parse.GetValue(_out) ?? Path.Combine(folder, "report.json"), report.ToJson(), CancellationToken.None);
-            var lines = isJson ? [report.ToJson()] : report.Describe();
+            var lines = isJson ? [report.ToJson()] : report.Describe().Concat(RoutineScenario.Describe(report));
             foreach (var line in lines) Console.WriteLine(line);
             if (chart is not null && !await TryWriteChart(report, chart)) return Failed;
             return report.Failures.Count == 0 ? Success : Failed;

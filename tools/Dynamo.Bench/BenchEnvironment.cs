@@ -47,6 +47,9 @@ internal sealed record BenchEnvironment
     /// <summary>The events of the availability scenario, in order.</summary>
     public IReadOnlyList<string> Events { get; init; } = [];
 
+    /// <summary>The operations of the routine scenario.</summary>
+    public IReadOnlyList<string> Operations { get; init; } = [];
+
     /// <summary>The stores that the availability scenario measures.</summary>
     public IReadOnlyList<string> Targets { get; init; } = [];
 

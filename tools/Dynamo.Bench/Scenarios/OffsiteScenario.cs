@@ -61,9 +61,8 @@ internal static class OffsiteScenario
         await calls.CheckCount("'TableName':'restored'", items);
     }
 
-    private static string LocationIn(BenchEnvironment env) => Path.GetFullPath(Path.Combine(env.Data, "offsite"));
-
-    private static async Task<NodeFleet> Start(BenchEnvironment env, CancellationToken cancel)
+    /// <summary>Starts a cluster with tables and a directory for its off-site backups.</summary>
+    public static async Task<NodeFleet> Start(BenchEnvironment env, CancellationToken cancel)
     {
         string[] settings = [.. env.NodeSettings, $"dynamo.offsite.location={LocationIn(env)}"];
         var fleet = await NodeFleet.Start(
@@ -72,12 +71,18 @@ internal static class OffsiteScenario
         return fleet;
     }
 
-    private static async Task Run(BenchEnvironment env, NodeFleet fleet, params string[] line)
+    /// <summary>Runs the dynamo command on a cluster, and throws unless it succeeds.</summary>
+    public static async Task Tool(BenchEnvironment env, NodeFleet fleet, string[] line)
     {
         await using var tool = ChildProcess.Start(
-            line[0], env, [env.Programs.Tool, "offsite", .. line, "--url", fleet.UrlOf(0)], isQuiet: true);
+            line[0], env, [env.Programs.Tool, .. line, "--url", fleet.UrlOf(0)], isQuiet: true);
         if (await tool.Exited != 0) throw tool.Lost();
     }
+
+    private static Task Run(BenchEnvironment env, NodeFleet fleet, params string[] line) =>
+        Tool(env, fleet, ["offsite", .. line]);
+
+    private static string LocationIn(BenchEnvironment env) => Path.GetFullPath(Path.Combine(env.Data, "offsite"));
 
     private static async Task<Sample> Measure(string name, NodeFleet fleet, Func<Task> work)
     {

@@ -71,10 +71,7 @@ internal sealed record Scenario(
         {
             Schedule = RegionLoadScenarios.IdleSchedule,
         },
-        new("dynamodb-tasks", "restores and a backfill, against the time to load the table", TasksScenario.Round)
-        {
-            Schedule = Schedule.TableTasks,
-        },
+        RoutineScenario.Scenario,
         new("dynamodb-queue", "Query for the head of a queue, behind its tombstones", QueueScenario.Round)
         {
             Schedule = Schedule.TableTasks,
@@ -123,7 +120,7 @@ internal sealed record Scenario(
         .. RegionLoadScenarios.Comparisons,
         .. OverloadScenario.Comparisons,
         TriggersScenario.Comparison,
-        .. TasksScenario.Comparisons,
+        .. RoutineScenario.Comparisons,
         .. OffsiteScenario.Comparisons,
         QueueScenario.Comparison,
         .. ColdScenario.Comparisons,
@@ -142,7 +139,7 @@ internal sealed record Scenario(
         .. TriggersScenario.Limits,
         .. RegionsScenario.Limits,
         RegionLoadScenarios.Limit,
-        .. TasksScenario.Limits,
+        .. RoutineScenario.Limits,
         QueueScenario.Limit,
         .. OverloadScenario.Limits,
         VectorScenarios.Limit,

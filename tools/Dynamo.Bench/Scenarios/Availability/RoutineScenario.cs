@@ -1,0 +1,137 @@
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+using Dynamo.Bench.Figures;
+using Dynamo.Bench.Loads;
+using Dynamo.Bench.Processes;
+
+namespace Dynamo.Bench.Scenarios.Availability;
+
+/// <summary>Times an operator's routine work on a full table, and the latency of 500 requests/s beside it.</summary>
+internal sealed class RoutineScenario(BenchEnvironment env, NodeFleet fleet, HttpCalls calls, CancellationToken cancel)
+{
+    private const int DefaultItems = 300_000;
+    private const string Prefix = "routine ", Loading = "load", IdleIndex = "idle-index", Seconds = "seconds";
+    private const string Source = $"'TableName':'{TableWorkload.Table}'", Restored = "'TableName':'restored'";
+
+    /// <summary>The operations in their order. A delete needs the table of the restore.</summary>
+    public static readonly IReadOnlyList<string> Operations =
+        ["backup", "restore", "delete", "export", "repair", "offsite", "index", IdleIndex];
+
+    public static readonly Scenario Scenario =
+        new("routine", "backups, restores, exports, repairs and backfills beside 500 requests a second", Round)
+        {
+            Schedule = new(Rounds: 1, Turns: 1, Seconds: 1, WarmUp: 10),
+        };
+
+    private int Items => env.Keys ?? DefaultItems;
+
+    public static IEnumerable<Limit> Limits => Operations.Select(static it => new Limit(Prefix + it, Sample.P999, 300));
+
+    public static IEnumerable<Comparison> Comparisons =>
+        Operations.Select(static it => new Comparison(Prefix + it, Comparison.Beside + Prefix + it, Seconds));
+
+    /// <summary>Returns the table of the operations that a report has.</summary>
+    public static IEnumerable<string> Describe(BenchReport report)
+    {
+        var names = report.Summary.Keys.Where(static name => name.Contains(Prefix, StringComparison.Ordinal)).ToList();
+        if (names.Count > 0) yield return $"\n{"Operation",-28}{"Time (s)",10}{"p99.9 (ms)",12}{"Failed",8}";
+        foreach (var name in names)
+        {
+            yield return FormattableString.Invariant($"{name,-28}{report.MedianOf(name, Seconds),10:0}")
+                + FormattableString.Invariant($"{report.MedianOf(name, Sample.P999),12:0}")
+                + FormattableString.Invariant($"{report.Summary[name].GetValueOrDefault("failed").Max,8:0}");
+        }
+    }
+
+    private static async IAsyncEnumerable<Sample> Round(
+        BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
+    {
+        await using var fleet = await OffsiteScenario.Start(env, cancel);
+        using var calls = new HttpCalls(fleet.TableNodes, cancel);
+        var (steps, table) = (new RoutineScenario(env, fleet, calls, cancel), TableWorkload.Full);
+        await table.Create(calls);
+        yield return new Sample(Prefix + Loading, await steps.Time(() => table.Fill(calls, steps.Items)));
+        await using var load = new BalancedLoad(table, fleet.TableNodes, steps.Items).Begin(env.Nodes);
+        await Task.Delay(TimeSpan.FromSeconds(env.WarmUp), cancel);
+        foreach (var name in Operations.Intersect(env.Operations).Except([IdleIndex]))
+        {
+            (string, double)[] figures = [];
+            var record = await load.Record(async () => figures = await steps.Time(() => steps.Run(name)), cancel);
+            await record.Save(env.Logs, name, cancel);
+            yield return record.ToSample(Prefix + name).With(figures);
+            await steps.Finish(name);
+        }
+
+        await load.Stop();
+        if (!env.Operations.Contains(IdleIndex)) yield break;
+        await fleet.WhenIdle(cancel);
+        yield return new Sample(Prefix + IdleIndex, await steps.Time(() => steps.Run(IdleIndex)));
+        await steps.Finish(IdleIndex);
+    }
+
+    private Task Run(string operation) => operation switch
+    {
+        "backup" => Tool("backup", "--all", "--to", Path.Combine(env.Data, operation)),
+        "restore" => Restore(),
+        "delete" => Delete(),
+        "export" => Tool("export", "--table", TableWorkload.Table, "--to", Path.Combine(env.Data, operation)),
+        "repair" => Tool("repair"),
+        "offsite" => TakeBase(),
+        _ => AddIndex(operation),
+    };
+
+    // The commands verify their own results.
+    private Task Finish(string operation) => operation switch
+    {
+        "restore" => calls.CheckCount(Restored, Items),
+        "offsite" => Tool("offsite", "stop"),
+        "index" or IdleIndex => calls.CheckCount($"{Source},'IndexName':'{operation}'", Items),
+        _ => Task.CompletedTask,
+    };
+
+    private async Task Restore()
+    {
+        await calls.Call(
+            "RestoreTableToPointInTime",
+            $"'SourceTableName':'{TableWorkload.Table}','TargetTableName':'restored','UseLatestRestorableTime':true");
+        await calls.UntilActive("restored");
+    }
+
+    // It ends with the purge, which leaves a tombstone for each item until that is reaped.
+    private async Task Delete()
+    {
+        if (!env.Operations.Contains("restore")) throw new BenchException("The operation delete needs restore.");
+        var remaining = await LiveRows() - (0.9 * Items * Math.Min(1, 3.0 / env.Nodes));
+        await calls.Call("DeleteTable", Restored);
+        while (await LiveRows() > remaining) await Task.Delay(TimeSpan.FromSeconds(2), cancel);
+
+        async Task<long> LiveRows() => await fleet.Get(0, "/admin/node", cancel) is { } status
+            ? status.GetProperty("keys").GetInt64() - status.GetProperty("tombstones").GetInt64()
+            : throw new BenchException("A node does not report its status.");
+    }
+
+    private async Task TakeBase()
+    {
+        await Tool("offsite", "start");
+        await Tool("offsite", "wait", "--timeout", "7200");
+    }
+
+    private async Task AddIndex(string name)
+    {
+        await calls.Call("UpdateTable", $$"""
+            {{Source}},'AttributeDefinitions':[{'AttributeName':'pk','AttributeType':'S'}],
+            'GlobalSecondaryIndexUpdates':[{'Create':{'IndexName':'{{name}}','Projection':{'ProjectionType':'ALL'},
+              'KeySchema':[{'AttributeName':'pk','KeyType':'HASH'}] } }]
+            """);
+        await calls.UntilActive(TableWorkload.Table);
+    }
+
+    private Task Tool(params string[] line) => OffsiteScenario.Tool(env, fleet, line);
+
+    private async Task<(string, double)[]> Time(Func<Task> work)
+    {
+        var (clock, cpu) = (Stopwatch.StartNew(), fleet.Processor);
+        await work();
+        return [(Seconds, clock.Elapsed.TotalSeconds), ("cpu_seconds", (fleet.Processor - cpu).TotalSeconds)];
+    }
+}
