@@ -373,7 +373,7 @@ internal sealed partial class Simulator
         var message = SimulatedWire.Decode(bytes);
         Trace.AddToHash(Now, EventKind.Deliver, (node.Index << 16) + from, Trace.Digest(message));
         if (Trace.Tells && TraceFormatter.Of(message) is { } description) Trace.WriteLine(Now, node.Name.Name, $"receives from {_nodes[from].Name}: {description}");
-        if (node.Layer is { } layer && message.Describe() is (_, _, MessageRoom.Telemetry, _, _))
+        if (node.Layer is { } layer && message.Describe().Destination == MessageRoom.Telemetry)
             layer.OnMessage(_nodes[from].Name, message);
         else Step(node, _nodes[from].Name, message);
     }

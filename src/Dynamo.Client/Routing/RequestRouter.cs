@@ -289,7 +289,7 @@ internal sealed partial class RequestRouter
         var (feature, level) = request switch
         {
             GetRequest { Key.IsData: true } or PutRequest { Key.IsData: true } => ("data types", DataTypes.Level),
-            TrimLogRequest => ("trimming a journal's log", WireCodec.TrimLogLevel),
+            TrimLogRequest => ("trimming a journal's log", RequestCodec.TrimLogLevel),
             LogRequest or ConsistentWriteRequest { Capture: not null } => ("change logs", LogId.Level),
             CommitRequest or ReadTogetherRequest => ("transactions", TransactionLimits.Level),
             _ when SortedBucket.Is(BucketTypes.BucketOf(request)) => ("sorted buckets", TransactionLimits.Level),

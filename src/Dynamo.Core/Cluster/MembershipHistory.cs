@@ -104,7 +104,7 @@ public sealed class MembershipHistory : IEquatable<MembershipHistory>
     {
         if (from.Byte() != Version) from.Fail("The membership history has an unsupported format version.");
         var founding = Founding.Read(ref from);
-        var count = from.Count(WireCodec.MaxListed);
+        var count = from.Count(WireFields.MaxListed);
         if (founding is null || !from.HasRoomFor(count, MembershipCommit.MinBytes)) return null;
         var commits = ImmutableArray.CreateBuilder<MembershipCommit>(count);
         for (var i = 0; i < count && !from.Failed; i++)

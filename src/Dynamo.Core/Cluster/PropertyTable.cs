@@ -132,7 +132,7 @@ public sealed record PropertyEntry(ulong Lamport, NodeId Author, BucketPropertie
         if (byTime != 0) return byTime;
         var byAuthor = Author.CompareTo(other.Author);
         return byAuthor != 0 ? byAuthor : this == other ? 0
-            : WireCodec.DigestOf(this).CompareTo(WireCodec.DigestOf(other));
+            : WireFields.DigestOf(this).CompareTo(WireFields.DigestOf(other));
     }
 }
 
@@ -183,7 +183,7 @@ internal sealed class PropertyParts
     }
 
     private static ulong DigestOf(ulong name, PropertyEntry entry) =>
-        VersionsHash.Mix(name ^ VersionsHash.Mix(WireCodec.DigestOf(entry)
+        VersionsHash.Mix(name ^ VersionsHash.Mix(WireFields.DigestOf(entry)
             ^ VersionsHash.Mix(entry.Lamport ^ StableHash.Of(entry.Author.Name))));
 }
 

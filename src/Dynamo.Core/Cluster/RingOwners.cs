@@ -82,7 +82,7 @@ public sealed class RingOwners
         var owners = ImmutableArray.CreateBuilder<ushort>(count);
         for (var i = 0; i < count && !from.Failed; i++) owners.Add((ushort)from.Count(ushort.MaxValue));
         var violations = ImmutableArray.CreateBuilder<PlacementViolation>();
-        for (var left = from.Count(WireCodec.MaxListed); left > 0 && !from.Failed; left--)
+        for (var left = from.Count(WireFields.MaxListed); left > 0 && !from.Failed; left--)
         {
             var demand = (PlacementDemand)from.Byte();
             if (!Enum.IsDefined(demand)) from.Fail("The ring snapshot has an unknown placement goal.");

@@ -7,7 +7,7 @@ public static class MessageRooms
     /// <summary>Returns a message's destination and, if that is a replica, its partition.</summary>
     public static MessageRoom RoomOf(this Message message, out PartitionId partition)
     {
-        (_, _, var destination, _, partition) = message.Describe();
+        (_, var destination, _, partition) = message.Describe();
         return destination;
     }
 }

@@ -47,6 +47,9 @@ internal sealed class ConsensusMachine : INodeMachine
     /// <summary>The node's quarantine, which a state machine passes on to its successor.</summary>
     public Quarantine Quarantine { init => _node.Quarantine = value; }
 
+    /// <summary>The test of whether a message is part of a client's request.</summary>
+    public required Func<Message, bool> ServesClient { private get; init; }
+
     /// <summary>Makes steps wait for a prefetch, instead of for the disk, while the store is cold.</summary>
     public void Use(Prefetcher prefetcher) => _node.Prefetcher = prefetcher;
 
@@ -107,8 +110,7 @@ internal sealed class ConsensusMachine : INodeMachine
         else DispatchAfterPrefetch(from, message);
     }
 
-    private static StepScope ScopeOf(Message message) =>
-        new(Group: null, IsRequest: message.Describe().Has(MessageTraits.Request));
+    private StepScope ScopeOf(Message message) => new(Group: null, IsRequest: ServesClient(message));
 
     private void Resume(PrefetchCompleted completed)
     {

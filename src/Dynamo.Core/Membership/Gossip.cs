@@ -280,9 +280,9 @@ public sealed class Gossip
         if (kept is not { } cell) return none;
         var reader = new WireReader(cell.Span);
         // Unreadable entries are recovered by gossip.
-        return reader.Byte() == MetadataVersion && WireCodec.Read(ref reader) is GossipState state && !reader.Failed
-            ? state.Properties
-            : none;
+        if (reader.Byte() != MetadataVersion || reader.Byte() != GossipState.Tag) return none;
+        var state = GossipState.Read(ref reader);
+        return reader.Failed ? none : state.Properties;
     }
 
     /// <summary>Handles a completed write; returns the requests that waited for it, with "" or the error.</summary>
@@ -316,7 +316,8 @@ public sealed class Gossip
     {
         var writer = new WireWriter();
         writer.Byte(MetadataVersion);
-        WireCodec.Write(writer, new GossipState(_founding.ClusterId, entries, WantsReply: false));
+        writer.Byte(GossipState.Tag);
+        new GossipState(_founding.ClusterId, entries, WantsReply: false).Write(writer);
         return new StoreChange.PutCell(cell, writer.ToArray());
     }
 

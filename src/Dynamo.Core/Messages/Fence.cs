@@ -7,6 +7,7 @@ namespace Dynamo.Core;
 public readonly record struct Fence(ulong Run, long Number);
 
 /// <summary>A message that carries a write, and therefore the receiver's fencing token.</summary>
+/// <remarks>An unfenced write could resurrect a deleted value.</remarks>
 internal interface IFencedWrite
 {
     Fence Fence { get; }
@@ -15,4 +16,13 @@ internal interface IFencedWrite
 
     /// <summary>Returns the response to send if the token is outdated, or null to send none.</summary>
     Message? Rejection();
+}
+
+/// <summary>An announcement of the sender's current fencing token.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record FenceIs(Fence Fence) : Message
+{
+    internal static FenceIs Read(ref WireReader from) => new(from.Fence());
+
+    internal override void Write(WireWriter to) => to.Fence(Fence);
 }

@@ -79,6 +79,7 @@ internal sealed class NodeMachines(
         IdleCores = IdleCores,
         MonotonicTime = MonotonicTime,
         Quarantine = _quarantine,
+        ServesClient = MessageTable.ServesClient,
     };
 
     public PageReader CreatePageReader() =>
@@ -99,7 +100,7 @@ internal sealed class NodeMachines(
     /// <summary>Routes an accepted message, local or remote, to its state machine.</summary>
     public void Deliver(NodeId from, Message message, IMailboxes to)
     {
-        var (_, _, destination, _, partition) = message.Describe();
+        var (_, destination, _, partition) = message.Describe();
         switch (destination)
         {
             case MessageRoom.Replica:

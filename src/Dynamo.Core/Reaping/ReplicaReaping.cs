@@ -62,13 +62,13 @@ internal sealed class ReplicaReaping
     public void Save(WireWriter to, bool hasUntracked)
     {
         var keys = SavedReplica.Fit(_candidates.Keys);
-        WireCodec.Keys(to, keys);
+        to.Keys(keys);
         to.Bool(hasUntracked || keys.Length < _candidates.Count);
     }
 
     public void Load(ref WireReader from, Instant now)
     {
-        var keys = WireCodec.Keys(ref from);
+        var keys = from.Keys();
         HasOverflowed = from.Bool();
         if (from.Failed) return;
         foreach (var key in keys) _candidates[key] = now;

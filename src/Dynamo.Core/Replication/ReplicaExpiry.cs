@@ -74,14 +74,14 @@ internal sealed class ReplicaExpiry(ReplicaContext node)
         foreach (var (at, _) in _byExpiry.Skip(keys.Length)) _overflow.Add(at);
         if (_isScanning) _overflow.Add(0);
         _overflow.Save(to);
-        WireCodec.Keys(to, keys);
+        to.Keys(keys);
         foreach (var key in keys) to.Signed(_entries[key]);
     }
 
     public void Load(ref WireReader from)
     {
         _overflow.Load(ref from);
-        foreach (var key in WireCodec.Keys(ref from))
+        foreach (var key in from.Keys())
             if (from.Signed() is var at && !from.Failed) Track(key, at);
     }
 

@@ -32,7 +32,7 @@ internal sealed record BucketAdminRequest(AdminAction Action, string Bucket, Buc
     public byte[] SignatureFor(ReadOnlySpan<byte> tokenHash)
     {
         var signed = new WireWriter();
-        WireCodec.WriteRequest(signed, this with { Signature = default });
+        RequestCodec.WriteRequest(signed, this with { Signature = default });
         return HMACSHA256.HashData(tokenHash, signed.Written);
     }
 

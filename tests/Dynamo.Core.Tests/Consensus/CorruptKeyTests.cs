@@ -144,7 +144,10 @@ public sealed class CorruptKeyTests : IDisposable
     private GroupRole RoleAfterStart(SqliteEngine store, Message? message = null, Action? beforeMessage = null)
     {
         var (now, effects) = (_cluster.Cluster.Now, new Effects());
-        var machine = new ConsensusMachine(_voter, store, NodeSettings.Standard, entropy: 1);
+        var machine = new ConsensusMachine(_voter, store, NodeSettings.Standard, entropy: 1)
+        {
+            ServesClient = MessageTable.ServesClient,
+        };
         machine.OnView(_cluster.Cluster.Machine(_voter).View!, now, effects);
         CompleteWrites();
         foreach (var (peer, sent) in effects.List.OfType<Effect.Send>().ToList())

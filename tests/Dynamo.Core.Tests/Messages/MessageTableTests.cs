@@ -1,3 +1,4 @@
+using System.Reflection;
 using System.Runtime.CompilerServices;
 
 namespace Dynamo.Core.Tests;
@@ -5,25 +6,37 @@ namespace Dynamo.Core.Tests;
 /// <summary>Pins each column of the message table, and requires an entry for every message type.</summary>
 public sealed class MessageTableTests
 {
-    private static readonly Message[] All = [.. typeof(Message).Assembly.GetTypes()
+    internal static readonly Message[] All = [.. typeof(Message).Assembly.GetTypes()
         .Where(static type => type.IsSubclassOf(typeof(Message)))
         .Select(static type => (Message)RuntimeHelpers.GetUninitializedObject(type))];
 
     [Fact]
-    public void Every_message_has_an_entry_with_its_own_tag_or_none()
+    public void Exactly_the_messages_with_an_encoding_have_a_tag_and_none_is_shared()
     {
-        Assert.NotEmpty(All);
-        Assert.All(All, static message => Assert.Equal(
-            Enum.TryParse<MessageTag>(message.GetType().Name, out var tag) ? tag : MessageTable.NodeLocal,
-            message.Describe().Tag));
+        var sent = All.Where(static message => MessageTable.TagOf(message) != MessageTable.NodeLocal).ToList();
+        Assert.NotEmpty(sent);
+        Assert.Distinct(sent.Select(MessageTable.TagOf));
+        Assert.Equal(sent, All.Where(static message => message.GetType().GetMethod(
+            nameof(Message.Write), BindingFlags.Instance | BindingFlags.NonPublic, [typeof(WireWriter)])!
+            .DeclaringType != typeof(Message)), ReferenceEqualityComparer.Instance);
+    }
+
+    [Fact]
+    public void Node_local_messages_cannot_be_serialized()
+    {
+        var local = All.Where(static message => MessageTable.TagOf(message) == MessageTable.NodeLocal).ToList();
+        Assert.Contains(local, static message => message is CoordinateWrite);
+        Assert.All(local, static message => Assert.Contains(
+            message.GetType().Name,
+            Assert.Throws<ArgumentException>(() => WireCodec.Write(new WireWriter(), message)).Message));
     }
 
     [Fact]
     public void A_message_has_the_level_that_introduced_its_tag()
     {
-        foreach (var entry in All.Select(MessageTable.Describe))
+        foreach (var message in All)
         {
-            int? released = (int)entry.Tag switch
+            int? released = (int)MessageTable.TagOf(message) switch
             {
                 <= 15 or (>= 20 and <= 31) or (>= 36 and <= 41) => 0,
                 >= 42 and <= 46 => VersionAsk.Level,
@@ -35,7 +48,7 @@ public sealed class MessageTableTests
                 (>= 70 and <= 73) or (>= 80 and <= 82) or 118 or 240 => 8,
                 _ => null,
             };
-            Assert.InRange(entry.Level, released ?? 9, released ?? FormatLevel.Newest);
+            Assert.InRange(message.Describe().Level, released ?? 9, released ?? FormatLevel.Newest);
         }
     }
 
@@ -43,7 +56,6 @@ public sealed class MessageTableTests
     public void Exactly_the_messages_that_carry_a_write_are_fenced()
     {
         const string fenced = "ForwardMerge ForwardPut ReplicaPut";
-        Assert.Equal(fenced, NamesWith(MessageTraits.Fenced));
         Assert.Equal(fenced, Names(static m => m is IFencedWrite));
         Assert.Equal(fenced, Names(static m => m is not FenceIs && m.GetType().GetProperty(nameof(Fence)) is not null));
     }

@@ -7,22 +7,13 @@ namespace Dynamo.Core.Tests;
 /// </summary>
 public class WireTagTests
 {
-    private static readonly Type[] LocalOnly = 
-    [
-        typeof(RowsChanged), typeof(BeginDrain), typeof(PeerDisconnected), typeof(VoterLoad),
-        typeof(CoordinateWrite), typeof(CoordinateWriteReply), typeof(ReapCandidates), typeof(ReapCandidatesReply),
-        typeof(CopyPut), typeof(CopyPutReply),
-        typeof(SyncKeys), typeof(GainsHeld), typeof(StoreFilled), typeof(RequestsEnded), typeof(DropRows),
-        typeof(RemoteStatusChanged), typeof(AcceptLoss), typeof(RowDamaged), typeof(VoterRestarted),
-        typeof(FindCandidates), typeof(FindEmptyPartitions), typeof(EmptyPartitions),
-        typeof(HeldMessage), typeof(RollbackDetected), typeof(ConsistentRowsImported), typeof(RecoverRow),
-        typeof(PrefetchCompleted), typeof(FindNearest), typeof(VectorStep), typeof(VotesTallied),
-    ];
-
     [Fact]
     public void Every_case_has_a_tag_and_a_round_trip_sample()
     {
-        AssertCases<MessageTag>(CasesOf<Message>().Except(LocalOnly), WireCases.Messages);
+        var local = MessageTableTests.All.Where(static m => MessageTable.TagOf(m) == MessageTable.NodeLocal);
+        Assert.Equal(
+            CasesOf<Message>().Except(local.Select(static m => m.GetType())).Select(static t => t.Name).Order(),
+            WireCases.Messages.Select(static make => make(new Prng(1)).GetType().Name).Order());
         AssertCases<RequestTag>(
             CasesOf<ClientRequest>().Except([
                 typeof(MergeRequest), typeof(UpdateRequest), typeof(AcceptLossRequest), typeof(SafetyRequest),
@@ -33,55 +24,15 @@ public class WireTagTests
             CasesOf<Outcome>().Except([typeof(SafetyReport), typeof(Nearest), typeof(Finalized)]), WireCases.Outcomes);
     }
 
-    [Fact]
-    public void Every_message_is_written_with_its_own_tag()
-    {
-        var random = new Prng(1);
-        foreach (var make in WireCases.Messages)
-        {
-            var message = make(random);
-            Assert.Equal(message.GetType().Name, ((MessageTag)WireCases.Bytes(message)[0]).ToString());
-        }
-    }
-
     // A frame's reader assumes this size when it checks the message count.
     [Fact]
     public void Every_message_has_at_least_one_byte_after_its_tag() =>
         Assert.All(WireCases.Messages, static make => Assert.True(WireCases.Bytes(make(new Prng(1))).Length >= 2));
 
+    // The samples of WireSampleTests pin the tags of messages.
     [Fact]
     public void Numbers_never_change()
     {
-        Assert.Equal(
-            "ReplicaGet=1 ReplicaGetReply=2 ReplicaPut=3 ReplicaPutReply=4 ForwardPut=5 ForwardAccepted=6 "
-            + "ForwardReply=7 Ping=8 Pong=9 GossipDigest=10 GossipState=11 ListPage=12 ListPageReply=13 "
-            + "ForwardIncrement=14 IncrementTicket=15 "
-            + "TreeGet=20 TreeGetReply=21 LeafGet=22 LeafGetReply=23 TreeDoubt=24 ReapAsk=25 ReapReply=26 "
-            + "FenceIs=27 LeaseAsk=28 LeaseReply=29 "
-            + "MembershipDigest=30 MembershipState=31 "
-            + "ReapRemove=36 ReapedIs=37 ReapedAsk=38 ReapedReply=39 ReplicaDigest=40 ReplicaDigestReply=41 VersionAsk=42 VersionReply=43 PropertyDigests=44 ClockAsk=45 ClockIs=46 IndexPage=47 IndexPageReply=48 OutlineGet=49 OutlineGetReply=50 IndexDoubt=51 RemoteStatusGet=52 RemoteStatusReply=53 LinkKeys=54 ForwardMerge=55"
-            + " TermsGet=70 TermsReply=71 OccupancyGet=72 OccupancyReply=73 VectorsGet=74 VectorsReply=75"
-            + " CatalogInvalidate=80 CatalogInvalidateReply=81 ClientsActive=82"
-            + " ConsistentCall=100 ConsistentReply=101 PaxosPrepare=102 PaxosAccept=103"
-            + " PaxosRead=104 PaxosReply=105 TombstoneCheck=106 TombstoneCheckReply=107"
-            + " TombstoneRemove=108 GroupStatus=109 ConfigurationVote=110 ConfigurationVoteReply=111"
-            + " RowsGet=112 RowsReply=113 VoterProbe=114 VoterProbeReply=115"
-            + " GroupSurvey=116 GroupSurveyReply=117 BallotRequest=118 TransactionHeartbeat=119"
-            + " DurabilityQuery=120 DurabilityReply=121"
-            + " ChangesGet=130 ChangesGetReply=131"
-            + " SummaryGet=150 SummaryGetReply=151 TopGet=152 TopGetReply=153 EpochRaise=165"
-            + " MarkReport=180 MarkReply=181"
-            + " PageGet=185 PageMatch=186 MissedKeysGet=187 MissedKeysReply=188"
-            + " JournalGet=189 JournalReply=190 JournalNotice=191 AcceptsGet=192 AcceptsReply=193"
-            + " VersionAgeGet=195 VersionAgeReply=196"
-            + " PropertySync=200 PropertySyncReply=201"
-            + " NodeStopping=210 NodeStoppingReply=211 DiskNotice=212 HealingGossip=213 HealingReport=214"
-            + " FitnessNotice=215 FallbackSizes=216"
-            + " RangeCheck=220 RangeCheckReply=221"
-            + " CopyGet=230 CopyGetReply=231"
-            + " BulkVote=235 PublishChanges=240 ClearChanges=241 ClearChangesReply=242"
-            + " AcceptClears=243 AcceptClearsReply=244 ShardRead=245 EncryptionGet=251 EncryptionGetReply=252",
-            Numbers<MessageTag>());
         Assert.Equal("GetRequest=1 PutRequest=2 DeleteRequest=3 ListRequest=4 IncrementRequest=5 OwnerReadRequest=6 ReadListing=7 FindRequest=8"
             + " ConsistentWriteRequest=20 WatchRequest=30 BucketAdminRequest=45"
             + " RangeReadRequest=50 CommitRequest=51 ReadTogetherRequest=52 ScanRequest=55"
@@ -129,51 +80,8 @@ public class WireTagTests
     }
 
     [Fact]
-    public void Local_messages_cannot_be_serialized()
-    {
-        var key = Key.Of("b", "k");
-        Message[] local =
-        [
-            new RowsChanged([key]),
-            new BeginDrain(),
-            new PeerDisconnected(default),
-            new VoterLoad(1),
-            new CoordinateWrite(default, default, key, VersionVector.Empty, null, false, default),
-            new CoordinateWriteReply(default, Record.Empty, VersionVector.Empty, WriteRefusal.None, ""),
-            new ReapCandidates(default, default),
-            new ReapCandidatesReply(default, default, []),
-            new CopyPut(default, default, []),
-            new CopyPutReply(default, 0),
-            new SyncKeys(default, []),
-            new GainsHeld(1, NValSet.Of(3)),
-            new StoreFilled(),
-            new RequestsEnded(1),
-            new DropRows(default),
-            new RemoteStatusChanged(null),
-            new AcceptLoss(default, "t", default),
-            new RowDamaged(default, null),
-            new VoterRestarted(default),
-            new FindCandidates(default, null!, default),
-            new FindEmptyPartitions(default, "b", default, default),
-            new EmptyPartitions(default, []),
-            new HeldMessage(default, new Ping(0)),
-            new RollbackDetected(1, default, default),
-            new ConsistentRowsImported(),
-            new RecoverRow(key, null, 0),
-            new PrefetchCompleted(key, static () => { }),
-            new FindNearest(default, new VectorQuery("b", default, default, [], [1], 1), default),
-            new VectorStep(key, static () => { }),
-            new VotesTallied(default, []),
-        ];
-        Assert.Equal(LocalOnly, local.Select(static m => m.GetType()));
-        foreach (var message in local)
-        {
-            var thrown = Assert.Throws<ArgumentException>(() => WireCodec.Write(new WireWriter(), message));
-            Assert.Contains(message.GetType().Name, thrown.Message);
-        }
-
-        Assert.Throws<UnreachableException>(() => WireCodec.WriteRequest(new WireWriter(), new MergeRequest(key, Record.Empty)));
-    }
+    public void A_node_local_request_cannot_be_serialized() => Assert.Throws<UnreachableException>(
+        static () => WireCodec.WriteRequest(new WireWriter(), new MergeRequest(Key.Of("b", "k"), Record.Empty)));
 
     private static IEnumerable<Type> CasesOf<T>()
     {

@@ -33,8 +33,8 @@ internal sealed record CatalogStamp(long First, ImmutableArray<(string Table, lo
         if (value is null) return new CatalogStamp(0, []);
         var from = new WireReader(value.Body.Span);
         var (format, first) = (from.Byte(), from.Signed());
-        var entries = WireCodec.Page(
-            ref from, static (ref WireReader from) => (from.Text(SortedBucket.MaxSortKeyBytes), from.Signed()));
+        var entries = from.Page(
+            static (ref WireReader from) => (from.Text(SortedBucket.MaxSortKeyBytes), from.Signed()));
         Invariant.Holds(format == Format && !from.Failed, "The catalog's stamp is well-formed.");
         return new CatalogStamp(first, entries);
     }
@@ -52,7 +52,7 @@ internal sealed record CatalogStamp(long First, ImmutableArray<(string Table, lo
         var to = new WireWriter();
         to.Byte(Format);
         to.Signed(First);
-        WireCodec.Page(to, Entries, entry =>
+        to.List(Entries, static (to, entry) =>
         {
             to.Text(entry.Table);
             to.Signed(entry.Version);

@@ -60,7 +60,7 @@ internal sealed record GroupState(
         var from = new WireReader(bytes);
         if (from.Byte() != FormatVersion) return null;
         var state = new GroupState(
-            from.Fixed64(), GroupReport.Read(ref from), WireCodec.ReadBallot(ref from),
+            from.Fixed64(), GroupReport.Read(ref from), from.Ballot(),
             ConfigurationAcceptor.Read(ref from));
         from.End();
         return from.Failed ? null : state;
@@ -72,7 +72,7 @@ internal sealed record GroupState(
         to.Byte(FormatVersion);
         to.Fixed64(VoterId);
         Report.Write(to);
-        WireCodec.Write(to, Floor);
+        to.Ballot(Floor);
         Next.Write(to);
         return to.ToArray();
     }

@@ -30,7 +30,7 @@ internal sealed record RowPage(List<(Key Key, ConsistentRow Row)> Rows, bool IsL
         {
             content.Bytes(key.BucketUtf8);
             content.Bytes(key.Name);
-            WireCodec.Write(content, row.Accepted);
+            content.Ballot(row.Accepted);
         }
 
         return BinaryPrimitives.ReadUInt128LittleEndian(SHA256.HashData(content.Written));

@@ -17,7 +17,7 @@ internal sealed class HealingRegisters
         Out = OutSet.Empty with { IgnoredRule = settings.IgnoredHealingRule };
         if (store.Cell(MetadataName) is not { IsEmpty: false } bytes) return;
         var from = new WireReader(bytes.Span);
-        var stored = HealingCodec.ReadGossip(ref from);
+        var stored = HealingGossip.Read(ref from);
         if (from.Failed) return;
         Pause = stored.Pause;
 
@@ -76,7 +76,7 @@ internal sealed class HealingRegisters
     private void Write(Effects effects)
     {
         var to = new WireWriter();
-        HealingCodec.Write(to, ToMessage());
+        ToMessage().Write(to);
         _lastWrite = new WriteId(_lastWrite.Value + 1);
         _durability = Durability.Writing;
         effects.Write(_lastWrite, [new StoreChange.PutCell(MetadataName, to.ToArray())]);

@@ -111,7 +111,7 @@ internal sealed class AcceptJournal(ConsensusNode node, long firstPosition) : Co
     {
         var from = new WireReader(saved);
         _segments.Load(ref from);
-        for (var left = from.Count(WireCodec.MaxListed); left > 0; left--)
+        for (var left = from.Count(WireFields.MaxListed); left > 0; left--)
         {
             _readers[from.Node()] = new Reader(new Instant(from.Signed()))
             {

@@ -16,7 +16,7 @@ internal sealed class ComparisonBookmark
         _node = node;
         _metadataName = $"compared/{group.Partition.Index}/{group.Type}";
         var from = new WireReader(CleanStop.TryRead(node.Store, _metadataName).GetValueOrDefault().Span);
-        var (hasGap, keys) = (from.Bool(), WireCodec.Keys(ref from));
+        var (hasGap, keys) = (from.Bool(), from.Keys());
         if (from.Failed) return;
         _gap = hasGap ? GapState.Durable : GapState.None;
         Cursor = keys.FirstOrDefault();
@@ -50,7 +50,7 @@ internal sealed class ComparisonBookmark
         Cursor = cursor;
         var to = new WireWriter();
         to.Bool(hasGap);
-        WireCodec.Keys(to, cursor is null ? [] : [cursor]);
+        to.Keys(cursor is null ? [] : [cursor]);
         var write = ++_writes;
         _node.Guard!.Write(new DeferrableWrite(new StoreChange.PutCell(_metadataName, to.ToArray())), isDurable =>
         {

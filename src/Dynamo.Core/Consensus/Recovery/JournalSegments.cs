@@ -42,7 +42,7 @@ internal sealed class JournalSegments(ConsensusNode node, long first)
     /// <summary>Appends an accept, and returns whether that has closed a segment.</summary>
     public bool Add(KeyBallot accept)
     {
-        WireCodec.Write(_open, accept);
+        KeyBallot.Write(_open, accept);
         if (node.Now > _lastAcceptAt) _lastAcceptAt = node.Now;
         if (++_openAccepts < GroupRows.PageSize && _open.Length < MaxSegmentBytes) return false;
         Close();
@@ -69,7 +69,7 @@ internal sealed class JournalSegments(ConsensusNode node, long first)
         if (segment.Bytes is null && StableHash.Of(bytes) != segment.Hash) return null;
         var from = new WireReader(bytes);
         var accepts = ImmutableArray.CreateBuilder<KeyBallot>();
-        while (from.Remaining > 0 && !from.Failed) accepts.Add(WireCodec.ReadKeyBallot(ref from));
+        while (from.Remaining > 0 && !from.Failed) accepts.Add(KeyBallot.Read(ref from));
         return from.Failed ? null : accepts.DrainToImmutable();
     }
 
@@ -125,7 +125,7 @@ internal sealed class JournalSegments(ConsensusNode node, long first)
         var changes = SpillBefore(End);
         to.Signed(First);
         to.Signed(CompleteAfter.Microseconds);
-        WireCodec.Page(to, [.. _closed], segment =>
+        to.List([.. _closed], static (to, segment) =>
         {
             to.Signed(segment.LastAt.Microseconds);
             to.Count(segment.Slot);
@@ -138,8 +138,8 @@ internal sealed class JournalSegments(ConsensusNode node, long first)
     {
         First = from.Signed();
         CompleteAfter = new Instant(from.Signed());
-        _closed.AddRange(WireCodec.Page(ref from, static (ref WireReader from) =>
-            new Segment(new Instant(from.Signed()), Bytes: null, from.Count(WireCodec.MaxListed), from.Fixed64())));
+        _closed.AddRange(from.Page(static (ref WireReader from) =>
+            new Segment(new Instant(from.Signed()), Bytes: null, from.Count(WireFields.MaxListed), from.Fixed64())));
         if (_closed.Count == 0) return;
         _stored = _closed.Count;
         _lastAcceptAt = _closed[^1].LastAt;

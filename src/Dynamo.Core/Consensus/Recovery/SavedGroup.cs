@@ -20,9 +20,9 @@ internal sealed record SavedGroup(
 
     public static SavedGroup Read(ref WireReader from)
     {
-        var (needsScan, rescanAt, keys) = (from.Bool(), new Instant(from.Signed()), WireCodec.Keys(ref from));
+        var (needsScan, rescanAt, keys) = (from.Bool(), new Instant(from.Signed()), from.Keys());
         var expiries = ImmutableArray.CreateBuilder<(Key, Instant)>();
-        foreach (var key in WireCodec.Keys(ref from)) expiries.Add((key, new Instant(from.Signed())));
+        foreach (var key in from.Keys()) expiries.Add((key, new Instant(from.Signed())));
         return new SavedGroup(needsScan, rescanAt, keys, expiries.DrainToImmutable());
     }
 
@@ -31,8 +31,8 @@ internal sealed record SavedGroup(
         Invariant.Holds(!NeedsScan || (Keys.IsEmpty && Expiries.IsEmpty), "A group saves all of its keys or none.");
         to.Bool(NeedsScan);
         to.Signed(RescanAt.Microseconds);
-        WireCodec.Keys(to, Keys);
-        WireCodec.Keys(to, [.. Expiries.Select(static value => value.Key)]);
+        to.Keys(Keys);
+        to.Keys([.. Expiries.Select(static value => value.Key)]);
         foreach (var (_, dueAt) in Expiries) to.Signed(dueAt.Microseconds);
     }
 }

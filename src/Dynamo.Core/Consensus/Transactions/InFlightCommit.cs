@@ -310,7 +310,8 @@ internal sealed class InFlightCommit(CoordinatingNode node, RequestOrigin origin
         var content = new WireWriter(256 + Bytes);
         for (var i = 0; i < _locks.Length; i++)
         {
-            WireCodec.Action(content, request.Actions[i] with { Condition = _locks[i].Condition, Context = default });
+            RequestCodec.Action(
+                content, request.Actions[i] with { Condition = _locks[i].Condition, Context = default });
             content.Signed(_locks[i].Version);
         }
 

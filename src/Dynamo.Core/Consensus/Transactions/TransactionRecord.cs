@@ -46,9 +46,9 @@ internal sealed record TransactionRecord(TransactionState State, long Sequence =
         {
             Version = version,
             Origin = from.Signed() is not 0 and var origin ? origin : version,
-            IntentIds = WireCodec.Page(ref from, static (ref WireReader from) => from.Signed()),
-            Unresolved = WireCodec.Keys(ref from),
-            Reasons = WireCodec.Page(ref from, static (ref WireReader from) =>
+            IntentIds = from.Page(static (ref WireReader from) => from.Signed()),
+            Unresolved = from.Keys(),
+            Reasons = from.Page(static (ref WireReader from) =>
                 (from.Count(TransactionLimits.MaxKeys), (CancelReason)from.Byte())),
         };
         Invariant.Holds(!from.Failed, "A transaction record is written only by a coordinator.");
@@ -78,9 +78,9 @@ internal sealed record TransactionRecord(TransactionState State, long Sequence =
         to.Fixed64((ulong)Hash);
         to.Fixed64(Attempt);
         to.Signed(Origin);
-        WireCodec.Page(to, IntentIds, to.Signed);
-        WireCodec.Keys(to, Unresolved);
-        WireCodec.Page(to, Reasons, failure =>
+        to.List(IntentIds, static (to, id) => to.Signed(id));
+        to.Keys(Unresolved);
+        to.List(Reasons, static (to, failure) =>
         {
             to.Count(failure.Index);
             to.Byte((byte)failure.Reason);

@@ -1,0 +1,78 @@
+namespace Dynamo.Core;
+
+/// <summary>A put or delete that is forwarded to a node that can coordinate it.</summary>
+/// <param name="Id">The id that the forwarding node gave the client's request.</param>
+/// <param name="Request">The request. Both nodes decode its context.</param>
+/// <param name="Remaining">The time left until the client's deadline.</param>
+/// <param name="Fence">The receiver's fencing token, which the sender's <see cref="FenceGate"/> fills in.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record ForwardPut(RequestId Id, PutRequest Request, TimeSpan Remaining, Fence Fence = default)
+    : Message, IFencedWrite
+{
+    Message IFencedWrite.WithFence(Fence fence) => this with { Fence = fence };
+
+    // No outcome is sent, because the put may have been executed before a restart.
+    Message? IFencedWrite.Rejection() => null;
+
+    internal static ForwardPut Read(ref WireReader from) =>
+        new(from.Id(), RequestCodec.ReadForwarded<PutRequest>(ref from, "a put"), from.Span(), from.Fence());
+
+    internal override void Write(WireWriter to)
+    {
+        to.Id(Id);
+        RequestCodec.WriteRequest(to, Request);
+        to.Span(Remaining);
+        to.Fence(Fence);
+    }
+}
+
+/// <summary>An increment that is forwarded in two steps, so that it is applied at most once.</summary>
+/// <remarks>
+/// <code>
+///   ForwardIncrement, ticket 0   ->   requests a ticket; nothing is written, so another node may still be tried
+///                                &lt;-   IncrementTicket
+///   ForwardIncrement, ticket     ->   accepted once, by the process that issued the ticket; no other node is tried
+///                                &lt;-   ForwardReply
+/// </code>
+/// </remarks>
+/// <param name="Id">The id that the forwarding node gave the client's request.</param>
+/// <param name="Ticket">The ticket that the receiver issued, or 0 to request one.</param>
+/// <param name="Request">The increment.</param>
+/// <param name="Remaining">The time left until the client's deadline.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record ForwardIncrement(RequestId Id, ulong Ticket, IncrementRequest Request, TimeSpan Remaining)
+    : Message
+{
+    internal static ForwardIncrement Read(ref WireReader from) => new(
+        from.Id(), from.Fixed64(), RequestCodec.ReadForwarded<IncrementRequest>(ref from, "an increment"), from.Span());
+
+    internal override void Write(WireWriter to)
+    {
+        to.Id(Id);
+        to.Fixed64(Ticket);
+        RequestCodec.WriteRequest(to, Request);
+        to.Span(Remaining);
+    }
+}
+
+/// <summary>A single-use ticket, never 0, that permits a node to forward an increment.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record IncrementTicket(RequestId Id, ulong Ticket) : Message
+{
+    internal static IncrementTicket Read(ref WireReader from) => new(from.Id(), from.Fixed64());
+
+    internal override void Write(WireWriter to)
+    {
+        to.Id(Id);
+        to.Fixed64(Ticket);
+    }
+}
+
+/// <summary>Confirmation that a forwarded put is being coordinated, so no other node needs to be tried.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record ForwardAccepted(RequestId Id) : Message
+{
+    internal static ForwardAccepted Read(ref WireReader from) => new(from.Id());
+
+    internal override void Write(WireWriter to) => to.Id(Id);
+}

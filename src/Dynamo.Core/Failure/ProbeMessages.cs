@@ -1,0 +1,43 @@
+namespace Dynamo.Core;
+
+/// <summary>A liveness probe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record Ping(ulong Number) : Message
+{
+    internal static Ping Read(ref WireReader from) => new(from.Number());
+
+    internal override void Write(WireWriter to) => to.Number(Number);
+}
+
+/// <summary>The response to <see cref="Ping"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record Pong(ulong Number) : Message
+{
+    internal static Pong Read(ref WireReader from) => new(from.Number());
+
+    internal override void Write(WireWriter to) => to.Number(Number);
+}
+
+/// <summary>A request for a node's current time, which carries the sender's. It is used to detect clock skew.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record ClockAsk(Instant At) : Message
+{
+    internal static ClockAsk Read(ref WireReader from) => new(from.Time());
+
+    internal override void Write(WireWriter to) => to.Time(At);
+}
+
+/// <summary>The response to <see cref="ClockAsk"/>.</summary>
+/// <param name="Asked">The requester's time, echoed from the request.</param>
+/// <param name="Shown">The responder's time when the request arrived.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record ClockIs(Instant Asked, Instant Shown) : Message
+{
+    internal static ClockIs Read(ref WireReader from) => new(from.Time(), from.Time());
+
+    internal override void Write(WireWriter to)
+    {
+        to.Time(Asked);
+        to.Time(Shown);
+    }
+}
