@@ -131,7 +131,7 @@ public sealed class DynamoHttp : IAsyncDisposable
     {
         public HttpContext CreateContext(IFeatureCollection contextFeatures)
         {
-            var http = new DefaultHttpContext(contextFeatures);
+            var http = HttpServer.ContextOf(contextFeatures);
             var isChunked = http.Request.Headers.ContainsKey("Transfer-Encoding");
             contextFeatures.Get<RequestLineInterceptor>()?.Begin(isChunked ? null : http.Request.ContentLength ?? 0);
             return http;

@@ -39,7 +39,7 @@ public class StaleEntryTests(ITestOutputHelper output)
     public void A_term_yields_the_keys_at_which_a_page_can_end()
     {
         byte[][] keys = [[0], [0, 1, 0, 0, 255], [255, 1]];
-        var encoded = KeyBytes.Delimited(keys.Select(static key => AttributeValue.FromKeyBytes(AttributeType.B, key)));
+        var encoded = KeyBytes.Delimited([.. keys.Select(static key => new AttributeValue(AttributeType.B, key))]);
         Assert.Equal(keys, KeyBytes.Split(encoded));
     }
 

@@ -75,16 +75,15 @@ internal sealed class CallAdmission(TableAdmission admission, ItemSizes sizes, C
     }
 
     /// <summary>Releases the call's turns once its operation has ended, and returns its result.</summary>
-    public async Task<Task> LeaveAfter(Task operation)
+    public Task Leave(Task operation)
     {
-        await operation.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _reserved?.ForEach(admission.ItemBytes.Release);
         foreach (var ticket in _tickets) admission.Leave(ticket, operation.IsCompletedSuccessfully);
 
         // The wait has used up a part of the call's time, so the timeout does not show that any node has failed.
-        return _hasWaitedForMemory && operation.Exception?.InnerException is ApiException { IsCleanTimeout: true }
-            ? Task.FromException(ByteBudget.Rejection())
-            : operation;
+        if (_hasWaitedForMemory && operation.Exception?.InnerException is ApiException { IsCleanTimeout: true })
+            operation = Task.FromException(ByteBudget.Rejection());
+        return Fault?.After(operation) ?? operation;
     }
 
     private async ValueTask AddLater(TableDefinition table, int items, ValueTask<Ticket?> entering) =>

@@ -84,16 +84,19 @@ internal sealed class DynamoDbService
     public Microsoft.AspNetCore.Http.RequestDelegate? ServeTestRoute { get; set; }
 
     /// <summary>Runs a call that has arrived over any transport. Errors throw <see cref="ApiException"/>.</summary>
-    public Task Run(
-        ApiOperation operation, RequestReader request, Utf8JsonWriter response, string? invocationId = null,
-        InjectedFaults.Call? fault = null)
+    public async Task Run(ApiOperation operation, RequestReader request, Utf8JsonWriter response)
     {
-        if (WhyUnavailable() is { } reason) throw ApiException.Unavailable(reason);
-        var call = new ApiCall(this, request, response) { InvocationId = invocationId };
-        call.Admission.Fault = fault;
-        var running = call.Admission.LeaveAfter(operation.Run(call)).Unwrap();
-        return fault?.After(running) ?? running;
+        var call = Begin(request, response);
+        var running = operation.Run(call);
+        await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await call.Admission.Leave(running).ConfigureAwait(false);
     }
+
+    /// <summary>Begins a call, which must end with <see cref="CallAdmission.Leave"/>.</summary>
+    public ApiCall Begin(RequestReader request, Utf8JsonWriter response, string? invocationId = null) =>
+        WhyUnavailable() is { } reason
+            ? throw ApiException.Unavailable(reason)
+            : new ApiCall(this, request, response) { InvocationId = invocationId };
 
     /// <summary>Runs a call of the node's own, with every permission, and discards its response.</summary>
     public async Task Call(ApiOperation operation, JsonObject request)

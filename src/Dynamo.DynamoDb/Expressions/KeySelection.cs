@@ -37,7 +37,7 @@ internal sealed class KeySelection(ImmutableArray<KeyPredicate> predicates, int 
     {
         if (Next is var (attribute, next))
         {
-            var leading = KeyBytes.Delimited(predicates.Select(static predicate => predicate.Values[0]));
+            var leading = KeyBytes.Delimited([.. predicates.Select(static predicate => predicate.Values[0])]);
             return (Bound(next.From), next.To is null ? End(leading) : Bound(next.To));
 
             byte[] Bound(byte[] bytes) => [.. leading, .. KeyBytes.Delimited([new(attribute.Type, bytes)])];

@@ -41,6 +41,9 @@ internal sealed class RequestExpressions
         (ExpressionKinds.Search, "SearchConditionExpression"),
     ];
 
+    private static readonly (ExpressionKinds Kind, string Name)[] LegacyOfQuery = LegacyWith("QueryFilter");
+    private static readonly (ExpressionKinds Kind, string Name)[] LegacyOfOthers = LegacyWith("ScanFilter");
+
     private static readonly RequestExpressions Empty = new();
 
     private bool _isFilterLegacy;
@@ -65,8 +68,9 @@ internal sealed class RequestExpressions
     /// <exception cref="ApiException">A parameter is invalid.</exception>
     public static RequestExpressions Read(JsonElement request, ExpressionKinds kinds)
     {
-        var given = Present(request, Accepted(kinds));
-        var legacy = Present(request, AcceptedLegacy(kinds));
+        var given = Present(request, Parameters, kinds);
+        var legacy = kinds.HasFlag(ExpressionKinds.NoLegacy) ? []
+            : Present(request, kinds.HasFlag(ExpressionKinds.KeyCondition) ? LegacyOfQuery : LegacyOfOthers, kinds);
         var names = JsonInput.Member(request, Placeholders.NamesParameter);
         var withValues = kinds & ~(ExpressionKinds.Projection | ExpressionKinds.NoLegacy);
         var values = withValues == ExpressionKinds.None
@@ -83,7 +87,7 @@ internal sealed class RequestExpressions
         }
         else if (values is not null && given is [] or ["ProjectionExpression"])
         {
-            var missing = Accepted(withValues).ToArray();
+            var missing = NamesOf(withValues);
             throw ApiException.Validation("ExpressionAttributeValues can only be specified when using expressions: "
                 + $"{string.Join(" and ", missing)} {(missing.Length == 1 ? "is" : "are")} null");
         }
@@ -114,27 +118,27 @@ internal sealed class RequestExpressions
         }
     }
 
-    private static string[] Present(JsonElement request, IEnumerable<string> parameters) =>
-        [.. parameters.Where(parameter => JsonInput.Member(request, parameter) is not null)];
-
-    private static IEnumerable<string> Accepted(ExpressionKinds kinds)
+    private static string[] Present(
+        JsonElement request, (ExpressionKinds Kind, string Name)[] parameters, ExpressionKinds accepted)
     {
-        foreach (var (kind, name) in Parameters)
-        {
-            if (kinds.HasFlag(kind)) yield return name;
-        }
+        string[] present = [];
+        foreach (var (kind, name) in parameters)
+            if ((accepted & kind) != 0 && JsonInput.Member(request, name) is not null) present = [.. present, name];
+        return present;
     }
 
-    private static IEnumerable<string> AcceptedLegacy(ExpressionKinds kinds)
-    {
-        if (kinds.HasFlag(ExpressionKinds.NoLegacy)) yield break;
-        if (kinds.HasFlag(ExpressionKinds.Update)) yield return "AttributeUpdates";
-        if (kinds.HasFlag(ExpressionKinds.Condition)) yield return "Expected";
-        if (kinds.HasFlag(ExpressionKinds.Projection)) yield return "AttributesToGet";
-        if (kinds.HasFlag(ExpressionKinds.Filter)) yield return LegacyFilter(kinds);
-        if ((kinds & (ExpressionKinds.Condition | ExpressionKinds.Filter)) != 0) yield return "ConditionalOperator";
-        if (kinds.HasFlag(ExpressionKinds.KeyCondition)) yield return "KeyConditions";
-    }
+    private static string[] NamesOf(ExpressionKinds kinds) =>
+        [.. from parameter in Parameters where kinds.HasFlag(parameter.Kind) select parameter.Name];
+
+    private static (ExpressionKinds Kind, string Name)[] LegacyWith(string filter) =>
+    [
+        (ExpressionKinds.Update, "AttributeUpdates"),
+        (ExpressionKinds.Condition, "Expected"),
+        (ExpressionKinds.Projection, "AttributesToGet"),
+        (ExpressionKinds.Filter, filter),
+        (ExpressionKinds.Condition | ExpressionKinds.Filter, "ConditionalOperator"),
+        (ExpressionKinds.KeyCondition, "KeyConditions"),
+    ];
 
     private static string LegacyFilter(ExpressionKinds kinds) =>
         kinds.HasFlag(ExpressionKinds.KeyCondition) ? "QueryFilter" : "ScanFilter";

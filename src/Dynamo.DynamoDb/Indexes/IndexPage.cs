@@ -123,8 +123,7 @@ internal sealed class IndexPage(
         var names = found.Places.Where((_, i) => i >= first && found.ValueAt(i) is null).Select(NameOf)
             .Where(name => !_rows.ContainsKey(name)).Distinct().Take(ParallelReads).ToList();
         var reads = names.Select(name => call.Items.Read(Candidates.KeyOf(table, name), call.Remaining));
-        foreach (var (name, stored) in names.Zip(await Task.WhenAll(reads).ConfigureAwait(false)))
-            Add(name, stored?.Item);
+        foreach (var (name, item) in names.Zip(await Task.WhenAll(reads).ConfigureAwait(false))) Add(name, item);
     }
 
     private void Add(IndexPlace name, Item? item)

@@ -91,7 +91,7 @@ internal sealed class IndexSource(
         var values = Pages.Range(call.Node, request, next => next with { Timeout = call.Remaining });
         await foreach (var (key, found) in values.ConfigureAwait(false))
         {
-            if (StoredItem.Of(found)?.Item is not { } item || IndexTerms.TermOf(index, item) is not { } term) continue;
+            if (StoredItem.From(found) is not { } item || IndexTerms.TermOf(index, item) is not { } term) continue;
             var place = new IndexPlace(term, key.Name.ToArray());
 
             // A small item behind a dropped one would fit, but would leave a gap in the result.

@@ -1,3 +1,5 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace Dynamo.DynamoDb;
 
 /// <summary>Corrects the index terms of items that were encoded with an earlier definition of their table.</summary>
@@ -13,10 +15,21 @@ internal static class Reindexing
     /// pass makes up for a failure, but an index that queries already use must not lack an acknowledged item.
     /// </remarks>
     /// <exception cref="ApiException">The write has been applied, but may lack an entry.</exception>
-    public static async Task AfterWrite(ApiCall call, Key key, ItemChange change)
+    public static Task AfterWrite(ApiCall call, Key key, ItemChange change)
     {
-        if (change.New is null) return;
+        if (change.New is null) return Task.CompletedTask;
         var used = change.Table;
+        var lookup = call.Catalog.TryGet(used.Name);
+        return lookup.IsCompletedSuccessfully && !IsOutdated(used, lookup.Result)
+            ? Task.CompletedTask
+            : CorrectInTime(call, key, used, lookup.AsTask());
+    }
+
+    private static bool IsOutdated(TableDefinition used, [NotNullWhen(true)] TableDefinition? current) =>
+        current?.Id == used.Id && current.LastIndexId > used.LastIndexId;
+
+    private static async Task CorrectInTime(ApiCall call, Key key, TableDefinition used, Task<TableDefinition?> lookup)
+    {
         TableDefinition? current = null;
         var correction = CorrectIfOutdated().WaitAsync(call.Remaining, call.Time);
         await correction.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -26,8 +39,8 @@ internal static class Reindexing
 
         async Task CorrectIfOutdated()
         {
-            current = await call.Catalog.TryGet(used.Name).ConfigureAwait(false);
-            if (current?.Id != used.Id || current.LastIndexId <= used.LastIndexId) return;
+            current = await lookup.ConfigureAwait(false);
+            if (!IsOutdated(used, current)) return;
             if (await call.Store.Read(key).ConfigureAwait(false) is { } found)
                 await Correct(call.Store, current, new KeyedValue(key, found)).ConfigureAwait(false);
         }

@@ -130,9 +130,9 @@ internal static class BatchOperations
             foreach (var (read, result) in chunk.Zip(results))
             {
                 rejection ??= result.Rejection;
-                bytes += result.Value?.Item.Size ?? 0;
+                bytes += result.Value?.Size ?? 0;
                 if (bytes > MaxResponseBytes) return items;
-                if (result.Rejection is null) items[read.Key] = result.Value?.Item;
+                if (result.Rejection is null) items[read.Key] = result.Value;
             }
         }
 

@@ -62,7 +62,7 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
         // A blind write can replace a corrupt item.
         var isBlind = !writes.Exists(static write => write.NeedsRead);
         var (item, stamp) = (isBlind ? null : old!.Item, old?.Stamp);
-        List<ItemChange> changes = [];
+        var changes = new List<ItemChange>(writes.Count);
         foreach (var write in writes)
         {
             write.Evaluate(table, item);
@@ -79,11 +79,9 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
 
     // A stream shows each write, although only the last result is stored.
     private static Capture? CaptureOf(TableDefinition table, List<ItemChange> changes) =>
-        table.Capture is not { } capture ? null
-        : capture with
-        {
-            Steps = [.. changes[..^1].Select(static step => step.Image())],
-        };
+        table.Capture is var capture && capture is not null && changes.Count > 1
+            ? capture with { Steps = [.. changes[..^1].Select(static step => step.Image())] }
+            : capture;
 
     // Writes that run out of time are reported and removed from the list.
     private async Task<Attempt> Apply(List<PendingWrite> writes, int maxWrites)
@@ -110,7 +108,7 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
 
     private async Task<Attempt> TryApply(List<PendingWrite> writes)
     {
-        var call = writes.MinBy(static write => write.Call.Remaining)!.Call;
+        var call = (writes is [var only] ? only : writes.MinBy(static write => write.Call.Remaining)!).Call;
         var isBlind = !_isExact && !writes.Exists(static write => write.NeedsRead);
         var assumed = isBlind ? null : _assumed;
         (_assumed, _stored) = (null, null);
@@ -127,8 +125,8 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
 
         // Only the compare-and-set shows that an assumed item was current.
         if (changes is not [.., var change]) return assumed is null ? Attempt.Ended : Attempt.Retry;
-        if (table.IsCapturing && changes.Sum(static step => step.New?.Bytes.Length ?? 0) > LogPage.MaxBytes
-            && writes.Count > 1)
+        if (writes.Count > 1 && table.IsCapturing
+            && changes.Sum(static step => step.New?.Bytes.Length ?? 0) > LogPage.MaxBytes)
             return Attempt.Split;
         if (!ItemStore.HasTimeToWrite(call)) return Attempt.Retry;
 

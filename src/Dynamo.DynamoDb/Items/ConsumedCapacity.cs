@@ -9,6 +9,8 @@ internal sealed class ConsumedCapacity
     private const string Member = "ConsumedCapacity";
     private const int ReadUnitBytes = 4096, WriteUnitBytes = 1024, MinVectorBytes = 1024;
 
+    private static readonly ConsumedCapacity None = new(level: null, isTransaction: false);
+
     private readonly List<Charge>? _charges;
     private readonly bool _listsIndexes;
     private readonly bool _isTransaction;
@@ -24,7 +26,9 @@ internal sealed class ConsumedCapacity
 
     /// <summary>Reads a request's <c>ReturnConsumedCapacity</c>. A transaction costs twice as much.</summary>
     public static ConsumedCapacity Read(ApiCall call, bool isTransaction = false) =>
-        new(call.Request.Enum("ReturnConsumedCapacity", "INDEXES", "TOTAL", "NONE"), isTransaction);
+        call.Request.Enum("ReturnConsumedCapacity", "INDEXES", "TOTAL", "NONE") is { } level
+            ? new(level, isTransaction)
+            : None;
 
     /// <summary>Charges for reading an item, or a page of items, from a table or one of its indexes.</summary>
     public void AddRead(TableDefinition table, long bytes, bool isConsistent, IndexDefinition? index = null)

@@ -18,11 +18,12 @@ internal static class ItemOperations
         var storedKey = table.KeyOf(key);
         call.Usage?.OnKey(table, storedKey);
         await call.Admission.Enter(table, CallCost.Read).ConfigureAwait(false);
-        var stored = await call.Items.Read(storedKey, call.Remaining).ConfigureAwait(false);
+        var outcome = await call.Items.Get(storedKey, call.Remaining).ConfigureAwait(false);
+        var item = StoredItem.From(call.Items.Measured(storedKey, outcome));
 
-        if (stored is { Item: var item }) call.Response.WriteItem("Item", projection?.Apply(item) ?? item);
+        if (item is not null) call.Response.WriteItem("Item", projection?.Apply(item) ?? item);
         if (!capacity.IsRequested) return;
-        capacity.AddRead(table, stored?.Item.Size ?? 0, isConsistent);
+        capacity.AddRead(table, item?.Size ?? 0, isConsistent);
         capacity.WriteTo(call.Response);
     }
 
@@ -43,7 +44,7 @@ internal static class ItemOperations
         request.ThrowIfInvalid();
         if (kind != WriteKind.Update && returned is not (null or "NONE" or "ALL_OLD"))
             throw ApiException.Validation("ReturnValues can only be ALL_OLD or NONE");
-        var parameters = WriteParameters.Read(request, kind, allowsLegacy: true) with { Deadline = call.Deadline };
+        var parameters = WriteParameters.Read(request, kind, allowsLegacy: true, call.Deadline);
         parameters.Update?.CheckAssignedSize(parameters.Attributes);
 
         var table = await call.Catalog.Get(tableName).ConfigureAwait(false);

@@ -15,8 +15,12 @@ internal sealed class ItemStore(INodePort node, TimeProvider time)
     public ItemSizes Sizes { get; } = new(time);
 
     /// <summary>Reads an item linearizably. Returns null if it does not exist.</summary>
-    public async Task<StoredItem?> Read(Key key, TimeSpan timeout) => StoredItem.From(Measured(
-        key, await node.Execute(new GetRequest(key, new GetOptions { Timeout = timeout })).ConfigureAwait(false)));
+    public async Task<Item?> Read(Key key, TimeSpan timeout) =>
+        StoredItem.From(Measured(key, await Get(key, timeout).ConfigureAwait(false)));
+
+    /// <summary>Works like <see cref="Read"/>, but returns the outcome, for <see cref="Measured"/>.</summary>
+    public Task<Outcome> Get(Key key, TimeSpan timeout) =>
+        node.Execute(new GetRequest(key, new GetOptions { Timeout = timeout }));
 
     /// <summary>Reads an item's key for a write, which may need its exact version.</summary>
     public async Task<ItemRow> ReadRow(Key key, TimeSpan timeout, bool isExact) => ItemRow.Of(Measured(key, await node
@@ -53,16 +57,12 @@ internal sealed class ItemStore(INodePort node, TimeProvider time)
     /// <param name="call">The call, which supplies the deadline and the catalog.</param>
     /// <param name="write">The write.</param>
     /// <param name="needsOldItem">Whether the result must have the old item even if the write does not need it.</param>
-    public async Task<ItemChange> Apply(ApiCall call, ItemWrite write, bool needsOldItem)
+    public Task<ItemChange> Apply(ApiCall call, ItemWrite write, bool needsOldItem)
     {
         Sizes.Observe(write.Key.Bucket, write.Parameters.Attributes.Size);
         var pending = new PendingWrite(call, write, needsOldItem);
-        var turn = await _queue.Enter(write.Key, TimeToWait(call), pending).ConfigureAwait(false);
-        if (turn == Turn.TimedOut) throw OutOfTime();
-
-        // The turn can outlast this call, if it has taken writes with later deadlines.
-        if (turn == Turn.Granted) _ = new CombinedWrite(_queue, pending).Run();
-        return await pending.Result.ConfigureAwait(false);
+        var entering = _queue.Enter(write.Key, TimeToWait(call), pending);
+        return entering.IsCompleted ? ResultOf(pending, entering.Result) : ResultAfter(pending, entering);
     }
 
     /// <summary>Runs an action while no other request of this node changes the given items.</summary>
@@ -96,6 +96,18 @@ internal sealed class ItemStore(INodePort node, TimeProvider time)
     /// <summary>Returns the error for a call that has too little time left for a write.</summary>
     public static ApiException OutOfTime() => ApiException.Throttling(
         "Nothing was written: the item has too many concurrent writes, or the cluster is too slow. Retry later.");
+
+    private async Task<ItemChange> ResultAfter(PendingWrite pending, ValueTask<Turn> entering) =>
+        await ResultOf(pending, await entering.ConfigureAwait(false)).ConfigureAwait(false);
+
+    private Task<ItemChange> ResultOf(PendingWrite pending, Turn turn)
+    {
+        if (turn == Turn.TimedOut) throw OutOfTime();
+
+        // The turn can outlast this call, if it has taken writes with later deadlines.
+        if (turn == Turn.Granted) _ = new CombinedWrite(_queue, pending).Run();
+        return pending.Result;
+    }
 
     private static TimeSpan ReserveOf(ApiCall call) => call.Service.RequestTimeout * WriteReserve;
 

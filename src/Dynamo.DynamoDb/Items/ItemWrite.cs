@@ -35,16 +35,18 @@ internal sealed record WriteParameters(WriteKind Kind, Item Attributes)
     }
 
     /// <summary>Reads a write that has passed <see cref="CheckConstraints"/>.</summary>
-    public static WriteParameters Read(RequestReader request, WriteKind kind, bool allowsLegacy)
+    public static WriteParameters Read(
+        RequestReader request, WriteKind kind, bool allowsLegacy, Deadline deadline = default)
     {
-        var write = ReadUnconditional(request, kind);
+        var attributes = ReadAttributes(request, kind);
         var kinds = ExpressionKinds.Condition;
         if (kind == WriteKind.Update) kinds |= ExpressionKinds.Update;
         if (!allowsLegacy) kinds |= ExpressionKinds.NoLegacy;
         if (!allowsLegacy && kind == WriteKind.Put) kinds |= ExpressionKinds.IgnoresLoneValues;
         var expressions = RequestExpressions.Read(request.Json, kinds);
-        return write with
+        return new WriteParameters(kind, attributes)
         {
+            Deadline = deadline,
             Condition = expressions.Condition,
             Update = expressions.Update,
             ReturnsItemOnFailure = request.String("ReturnValuesOnConditionCheckFailure") == "ALL_OLD",
@@ -52,13 +54,8 @@ internal sealed record WriteParameters(WriteKind Kind, Item Attributes)
     }
 
     /// <summary>Reads only the item or key of a write.</summary>
-    public static WriteParameters ReadUnconditional(RequestReader request, WriteKind kind)
-    {
-        var attributes = Item.Read(request.RequiredMap(MemberOf(kind)));
-        return kind != WriteKind.Put || attributes.Size <= Item.MaxSize
-            ? new WriteParameters(kind, attributes)
-            : throw ApiException.Validation(Item.TooLargeMessage);
-    }
+    public static WriteParameters ReadUnconditional(RequestReader request, WriteKind kind) =>
+        new(kind, ReadAttributes(request, kind));
 
     /// <summary>Validates the write against a table's keys and indexes.</summary>
     public ItemWrite On(TableDefinition table)
@@ -82,6 +79,14 @@ internal sealed record WriteParameters(WriteKind Kind, Item Attributes)
             from key in table.Indexes.SelectMany(static index => index.Keys)
             where item[key.Name] is { Bytes.IsEmpty: true } value && value.Type == key.Type
             select key.Name);
+    }
+
+    private static Item ReadAttributes(RequestReader request, WriteKind kind)
+    {
+        var attributes = Item.Read(request.RequiredMap(MemberOf(kind)));
+        return kind != WriteKind.Put || attributes.Size <= Item.MaxSize
+            ? attributes
+            : throw ApiException.Validation(Item.TooLargeMessage);
     }
 
     private static string MemberOf(WriteKind kind) => kind == WriteKind.Put ? "Item" : "Key";

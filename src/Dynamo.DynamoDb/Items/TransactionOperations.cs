@@ -46,7 +46,7 @@ internal static class TransactionOperations
         var read = new ReadTogetherRequest([.. keys]) { Timeout = call.Remaining, MaxBytes = MaxStoredBytes };
         var outcome = await call.Node.Execute(read).ConfigureAwait(false);
         if (outcome is not KeySnapshot snapshot) throw ApiException.From(outcome);
-        var items = snapshot.Values.Zip(keys, (read, key) => StoredItem.From(call.Items.Measured(key, read))?.Item)
+        var items = snapshot.Values.Zip(keys, (read, key) => StoredItem.From(call.Items.Measured(key, read)))
             .ToList();
         RejectLarge(items);
 

@@ -85,7 +85,7 @@ internal sealed class SelectPage
         var reads = keys.Select(key => _call.Items.Read(key, _call.Remaining));
         foreach (var stored in await Task.WhenAll(reads).ConfigureAwait(false))
         {
-            if (stored is not null) Evaluate(stored.Item);
+            if (stored is not null) Evaluate(stored);
             EndRead(stoppedAt: null);
             if (_budget.IsFull) return;
         }

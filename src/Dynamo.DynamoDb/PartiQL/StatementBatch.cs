@@ -41,7 +41,7 @@ internal static class StatementBatch
         // Null unless the statement is valid.
         private (TableDefinition Table, Key Key)? _target;
         private ItemChange? _change;
-        private StoredItem? _found;
+        private Item? _found;
         private ApiException? _error;
 
         public Statement? Statement { get; private set; }
@@ -94,8 +94,8 @@ internal static class StatementBatch
             }
             else
             {
-                capacity.AddRead(table!, _found?.Item.Size ?? 0, request.IsConsistent);
-                if (_found is not null) response.WriteItem("Item", Statement!.Select(_found.Item));
+                capacity.AddRead(table!, _found?.Size ?? 0, request.IsConsistent);
+                if (_found is not null) response.WriteItem("Item", Statement!.Select(_found));
             }
         }
 

@@ -26,7 +26,7 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
 
     private string StoppingMessage => $"{service.Node.Self} is stopping; other nodes take requests.";
 
-    public HttpContext CreateContext(IFeatureCollection contextFeatures) => new DefaultHttpContext(contextFeatures);
+    public HttpContext CreateContext(IFeatureCollection contextFeatures) => HttpServer.ContextOf(contextFeatures);
 
     public Task ProcessRequestAsync(HttpContext context) =>
         service.Node.RunCall(() => Route(context), IsShort(context.Request));
@@ -106,7 +106,7 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
         using var bodies = new CallBodies(http, service.Admission, service.Time, MaxBodyBytes);
         using var response = new ResponseBody();
         var origin = new CallOrigin(http, requestId);
-        byte[] body = [];
+        ReadOnlyMemory<byte> body = default;
         JsonDocument? json = null;
         RequestReader? request = null;
         ApiException? error = null;
@@ -118,7 +118,7 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
             origin = origin.Claimed();
             Admit(inFlight);
             body = await bodies.Receive().ConfigureAwait(false);
-            var keys = signature is null ? null : _authenticator.Verify(signature, http.Request, body);
+            var keys = signature is null ? null : _authenticator.Verify(signature, http.Request, body.Span);
             origin = origin.Accepted(grant, keys);
             http.Features.Get<ConnectionLimiter.ConnectionSlot>()?.MarkActive();
             if (operation is null) throw ApiOperation.Unknown(target);
@@ -128,10 +128,12 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
             json = RequestJson.Parse(body);
             request = new RequestReader(json.RootElement) { Authorization = authorization, Usage = new CallUsage() };
             var routed = Forwarding.Route(operation, service.Region, http.Request.Headers.Authorization);
-            var running = service.Run(
-                routed, request, response.Json, http.Request.Headers["amz-sdk-invocation-id"],
-                service.Hooks?.Faults.For(operation.Name, json.RootElement));
+            var fault = service.Hooks?.Faults.For(operation.Name, json.RootElement);
+            var call = service.Begin(request, response.Json, http.Request.Headers["amz-sdk-invocation-id"]);
+            call.Admission.Fault = fault;
+            var running = routed.Run(call);
             await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            running = call.Admission.Leave(running);
             error = running.Exception?.InnerException as ApiException;
             if (error is null) await running.ConfigureAwait(false);
             else response.WriteError(error);

@@ -1,3 +1,4 @@
+using System.Buffers;
 using Microsoft.AspNetCore.Http;
 
 namespace Dynamo.DynamoDb;
@@ -7,6 +8,9 @@ namespace Dynamo.DynamoDb;
 /// <param name="options">The server's settings.</param>
 internal sealed class Authenticator(Secrets secrets, HttpOptions options)
 {
+    [ThreadStatic]
+    private static ArrayBufferWriter<byte>? t_buffer;
+
     private volatile KeyTable? _keys;
 
     /// <summary>Checks a request's headers, so that most rejections come before the body is read.</summary>
@@ -21,7 +25,7 @@ internal sealed class Authenticator(Secrets secrets, HttpOptions options)
         }
 
         var signature = RequestSignature.Read(request.Headers, options.Time.GetUtcNow());
-        return Keys.Contains(signature.KeyId) ? signature : throw new ApiException(
+        return Keys.ContainsKey(signature.KeyId) ? signature : throw new ApiException(
             "UnrecognizedClientException", "The security token included in the request is invalid.");
     }
 
@@ -29,21 +33,22 @@ internal sealed class Authenticator(Secrets secrets, HttpOptions options)
     /// <exception cref="ApiException">No secret produces it.</exception>
     public List<AccessToken> Verify(RequestSignature signature, HttpRequest request, ReadOnlySpan<byte> body)
     {
-        var stringToSign = signature.StringToSign(request, body);
-        List<AccessToken> keys = [];
-        foreach (var signer in Keys[signature.KeyId])
+        var stringToSign = signature.StringToSign(request, body, t_buffer ??= new ArrayBufferWriter<byte>());
+        var keys = new List<AccessToken>(1);
+        foreach (var signer in Keys.GetValueOrDefault(signature.KeyId, []))
             if (signer.HasSigned(signature, stringToSign)) keys.Add(signer.Key);
         return keys.Count > 0 ? keys : throw RequestSignature.Mismatch();
     }
 
-    private ILookup<string, Signer> Keys
+    private Dictionary<string, Signer[]> Keys
     {
         get
         {
             // The list is replaced whenever a file is reloaded, so a revoked secret leaves no signing key behind.
             var tokens = secrets.Tokens;
             if (_keys is { } keys && ReferenceEquals(keys.Source, tokens)) return keys.ById;
-            var byId = tokens.ToLookup(static key => key.Name, static key => new Signer(key), StringComparer.Ordinal);
+            var byId = tokens.GroupBy(static key => key.Name, static key => new Signer(key))
+                .ToDictionary(static signers => signers.Key, static signers => signers.ToArray());
             _keys = new KeyTable(tokens, byId);
             return byId;
         }
@@ -60,7 +65,7 @@ internal sealed class Authenticator(Secrets secrets, HttpOptions options)
                 + "the -cors of 'dynamo local'.");
     }
 
-    private sealed record KeyTable(IReadOnlyList<AccessToken> Source, ILookup<string, Signer> ById);
+    private sealed record KeyTable(IReadOnlyList<AccessToken> Source, Dictionary<string, Signer[]> ById);
 
     /// <summary>One secret, with the signing key of its last valid signature, which lasts for a day.</summary>
     private sealed class Signer(AccessToken secret)
@@ -69,13 +74,13 @@ internal sealed class Authenticator(Secrets secrets, HttpOptions options)
 
         public AccessToken Key => secret;
 
-        public bool HasSigned(RequestSignature signature, byte[] stringToSign)
+        public bool HasSigned(RequestSignature signature, ReadOnlySpan<byte> stringToSign)
         {
-            if (_last is var (scope, known) && scope == signature.Scope)
+            if (_last is var (scope, known) && signature.Scope.Span.SequenceEqual(scope))
                 return signature.IsSignedWith(known, stringToSign);
             var key = signature.SigningKey(secret.Token);
             if (!signature.IsSignedWith(key, stringToSign)) return false;
-            _last = Tuple.Create(signature.Scope, key);
+            _last = Tuple.Create(signature.Scope.ToString(), key);
             return true;
         }
     }

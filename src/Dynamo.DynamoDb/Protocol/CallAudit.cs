@@ -34,7 +34,7 @@ internal static class CallAudit
     ];
 
     public static void Record(
-        AuditLog log, CallOrigin origin, ApiOperation? operation, byte[] body, RequestReader? request,
+        AuditLog log, CallOrigin origin, ApiOperation? operation, ReadOnlyMemory<byte> body, RequestReader? request,
         ApiException? error)
     {
         if (origin.IsAccepted && operation is { Permission: Right.Administer }
@@ -56,7 +56,8 @@ internal static class CallAudit
         members.Select(member => $"{parent}.{member}");
 
     // Returns null for the routine calls between regions. A denied call has not been parsed yet.
-    private static (string Action, string Target, string Change)? Describe(ApiOperation operation, byte[] body)
+    private static (string Action, string Target, string Change)? Describe(
+        ApiOperation operation, ReadOnlyMemory<byte> body)
     {
         if (operation.IsBetweenRegions() && operation.Name is not ("Join" or "Forward")) return null;
         try

@@ -1,3 +1,4 @@
+using System.Buffers;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 
@@ -5,23 +6,25 @@ namespace Dynamo.DynamoDb;
 
 /// <summary>Receives and sends the bodies of one call, and counts them in the node's memory budgets.</summary>
 internal sealed class CallBodies(HttpContext http, TableAdmission admission, TimeProvider time, int maxRequestBytes)
-    : IDisposable
+    : IBodyBudget, IDisposable
 {
     // The server copies what it is given before it sends it.
     private const int SliceBytes = 256 << 10;
 
     private static readonly TimeSpan MaxStall = TimeSpan.FromSeconds(15);
 
-    private readonly Lock _lock = new();
+    private byte[] _rented = [];
     private int _requestBytes, _responseBytes;
     private bool _isThrottled;
 
     /// <summary>Returns the request's body. It counts as it arrives, so that a header alone reserves nothing.</summary>
-    public async Task<byte[]> Receive()
+    /// <remarks>The bytes are valid until this instance is disposed.</remarks>
+    public async ValueTask<ReadOnlyMemory<byte>> Receive()
     {
         try
         {
-            return await BodyReader.Read(http.Request, maxRequestBytes, TryGrowTo, default).ConfigureAwait(false)
+            _rented = ArrayPool<byte>.Shared.Rent(BodyReader.InitialSize(http.Request));
+            return await BodyReader.Read(http.Request, maxRequestBytes, _rented, this, default).ConfigureAwait(false)
                 ?? throw TooLarge();
         }
         catch (Exception ex) when (ex is IOException or ConnectionAbortedException or OperationCanceledException)
@@ -31,9 +34,8 @@ internal sealed class CallBodies(HttpContext http, TableAdmission admission, Tim
     }
 
     /// <summary>Returns the content of the received body, which counts in addition if it was compressed.</summary>
-    public byte[] Decode(byte[] body) => !GzipBody.IsUsedBy(http.Request) ? body
-        : GzipBody.Decompress(body, maxRequestBytes, size => TryGrowTo(Math.Max(_requestBytes, body.Length + size)))
-            ?? throw TooLarge();
+    public ReadOnlyMemory<byte> Decode(ReadOnlyMemory<byte> body) =>
+        GzipBody.IsUsedBy(http.Request) ? Decompress(body) : body;
 
     /// <summary>Sends the response. One to another region is not counted, as its link may be slow for long.</summary>
     public async ValueTask Send(ReadOnlyMemory<byte> body, bool isToRegion)
@@ -55,26 +57,33 @@ internal sealed class CallBodies(HttpContext http, TableAdmission admission, Tim
 
     public void Dispose()
     {
+        // A use after the call then finds zeros, and never another client's request.
+        ArrayPool<byte>.Shared.Return(_rented, clearArray: true);
+        _rented = [];
         admission.BodyBytes.Release(_requestBytes);
         if (_responseBytes == 0) return;
         admission.ItemBytes.OnSent(_responseBytes);
-        lock (_lock) _responseBytes = 0;
+        lock (http) _responseBytes = 0;
     }
 
     // A timer can fire after its disposal, when the connection already serves another request.
     private void OnStalled(object? state)
     {
-        lock (_lock)
+        lock (http)
         {
             if (_responseBytes > 0 && admission.ItemBytes.IsCongested) http.Abort();
         }
     }
 
+    private byte[] Decompress(ReadOnlyMemory<byte> body) =>
+        GzipBody.Decompress(body.Span, maxRequestBytes, size => TryGrowTo(Math.Max(_requestBytes, body.Length + size)))
+            ?? throw TooLarge();
+
     private ApiException TooLarge() => _isThrottled
         ? ByteBudget.Rejection()
         : new ApiException("ValidationException", $"Request size exceeded {maxRequestBytes} bytes", 413);
 
-    private bool TryGrowTo(int size)
+    public bool TryGrowTo(int size)
     {
         if (size <= ByteBudget.Negligible) return true;
         _isThrottled = !admission.BodyBytes.TryGrow(_requestBytes, size);

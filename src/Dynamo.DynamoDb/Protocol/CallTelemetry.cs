@@ -26,7 +26,8 @@ internal readonly struct CallTelemetry
 
     /// <summary>Records the call in the audit log and for <c>dynamo top</c>, while its JSON is still valid.</summary>
     public void Attribute(
-        CallOrigin origin, ApiOperation? operation, byte[] body, RequestReader? request, ApiException? error)
+        CallOrigin origin, ApiOperation? operation, ReadOnlyMemory<byte> body, RequestReader? request,
+        ApiException? error)
     {
         if (_service.Node.Telemetry() is not { } node) return;
         CallAudit.Record(node.Audit, origin, operation, body, request, error);

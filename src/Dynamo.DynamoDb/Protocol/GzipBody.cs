@@ -32,7 +32,7 @@ internal static class GzipBody
 
     /// <summary>Returns the content, or null once it exceeds a limit or its buffer may not grow to a size.</summary>
     /// <exception cref="ApiException">The data is not gzip, or is damaged or incomplete.</exception>
-    public static byte[]? Decompress(byte[] body, int limit, Func<int, bool> mayGrowTo)
+    public static byte[]? Decompress(ReadOnlySpan<byte> body, int limit, Func<int, bool> mayGrowTo)
     {
         // GZipStream ignores truncation, but it decodes another member only after a whole one.
         using var input = new MemoryStream(body.Length + InitialBytes);

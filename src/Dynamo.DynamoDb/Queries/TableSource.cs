@@ -72,7 +72,7 @@ internal sealed class TableSource(ApiCall call, TableDefinition table) : IItemSo
     {
         await foreach (var value in values.ConfigureAwait(false))
         {
-            if (StoredItem.Of(value.Found)?.Item is not { } item)
+            if (StoredItem.From(value.Found) is not { } item)
             {
                 _markers++;
                 continue;

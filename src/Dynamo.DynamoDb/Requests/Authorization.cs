@@ -10,7 +10,8 @@ namespace Dynamo.DynamoDb;
 /// </remarks>
 internal sealed class Authorization
 {
-    private readonly string _caller;
+    private readonly Grant? _token;
+    private readonly string _name;
     private readonly List<AccessToken> _keys;
     private readonly Access _operation;
 
@@ -19,20 +20,21 @@ internal sealed class Authorization
     /// <param name="operation">The operation.</param>
     /// <exception cref="ApiException">The keys do not allow the operation on any table.</exception>
     public Authorization(List<AccessToken> keys, Access operation)
-        : this($"access key {keys[0].Name}", keys, operation)
+        : this(token: null, keys, operation)
     {
     }
 
     /// <summary>Authorizes an operation for a token of the HTTP port, whose permission applies to all tables.</summary>
     /// <exception cref="ApiException">The token does not allow the operation.</exception>
     public Authorization(Grant grant, Access operation)
-        : this($"token \"{grant.Name}\"", [new AccessToken(grant.Name, grant.Permission)], operation)
+        : this(grant, [new AccessToken(grant.Name, grant.Permission)], operation)
     {
     }
 
-    private Authorization(string caller, List<AccessToken> keys, Access operation)
+    private Authorization(Grant? token, List<AccessToken> keys, Access operation)
     {
-        _caller = caller;
+        _token = token;
+        _name = keys[0].Name;
         _keys = operation.ChecksTables ? keys : keys.FindAll(static key => key.Tables is null);
         _operation = operation;
         if (_keys.Count == 0) throw Denied(". This operation requires a key that is not limited to tables.");
@@ -58,7 +60,7 @@ internal sealed class Authorization
     /// <summary>Throws unless the call has a permission on at least one table.</summary>
     public void DemandOnAnyTable(Right required)
     {
-        var held = _keys.Max(static key => key.May);
+        var held = PermissionOn(table: null);
         if (held < required) throw Denied($". {Shortfall(held, required)}");
     }
 
@@ -71,13 +73,24 @@ internal sealed class Authorization
 
     private static string NameOf(Right right) => right == Right.None ? "no" : right.ToString().ToLowerInvariant();
 
-    private static Right PermissionOf(AccessToken key, string table) =>
-        key.Tables is null || key.Tables.Any(pattern => TablePattern.Matches(pattern, table)) ? key.May : Right.None;
+    private static Right PermissionOf(AccessToken key, string? table) =>
+        table is null || key.Tables is null || Matches(key.Tables, table) ? key.May : Right.None;
 
-    private Right PermissionOn(string table) => _keys.Max(key => PermissionOf(key, table));
+    private static bool Matches(IEnumerable<string> patterns, string table) =>
+        patterns.Any(pattern => TablePattern.Matches(pattern, table));
+
+    // Without a table, it returns the highest permission on any.
+    private Right PermissionOn(string? table)
+    {
+        var held = Right.None;
+        foreach (var key in _keys)
+            if (PermissionOf(key, table) is var granted && granted > held) held = granted;
+        return held;
+    }
 
     private ApiException Denied(string reason) => ApiException.AccessDenied(
-        $"The {_caller} is not authorized to perform: dynamodb:{_operation.Name}{reason}");
+        $"The {(_token is null ? $"access key {_name}" : $"token \"{_name}\"")} is not authorized to perform: "
+        + $"dynamodb:{_operation.Name}{reason}");
 }
 
 /// <summary>The name of an operation, and the permission that it requires.</summary>

@@ -11,12 +11,12 @@ internal static class RequestJson
 
     /// <summary>Parses a body, and ensures that reading any of its strings succeeds.</summary>
     /// <exception cref="ApiException">The body is not JSON, or is not valid Unicode.</exception>
-    public static JsonDocument Parse(byte[] body)
+    public static JsonDocument Parse(ReadOnlyMemory<byte> body)
     {
-        if (!Utf8.IsValid(body)) throw ApiException.Serialization("The request body is not valid UTF-8.");
+        if (!Utf8.IsValid(body.Span)) throw ApiException.Serialization("The request body is not valid UTF-8.");
         try
         {
-            if (body.AsSpan().IndexOf(@"\ud"u8) >= 0 || body.AsSpan().IndexOf(@"\uD"u8) >= 0) CheckEscapes(body);
+            if (body.Span.IndexOf(@"\ud"u8) >= 0 || body.Span.IndexOf(@"\uD"u8) >= 0) CheckEscapes(body.Span);
             return JsonDocument.Parse(body, new JsonDocumentOptions { MaxDepth = MaxDepth });
         }
         catch (JsonException ex)
@@ -28,7 +28,7 @@ internal static class RequestJson
         }
     }
 
-    private static void CheckEscapes(byte[] body)
+    private static void CheckEscapes(ReadOnlySpan<byte> body)
     {
         var reader = new Utf8JsonReader(body, new JsonReaderOptions { MaxDepth = MaxDepth });
         try

@@ -28,7 +28,9 @@ internal sealed partial class RequestReader
     /// <remarks>Read it first: like DynamoDB, this throws at once if the name is invalid.</remarks>
     public string TableName(string name = "TableName", Right? permission = null)
     {
-        var table = String(name) is { } text ? TableNameOf(text, PathOf(name), permission) : Missing(name, "");
+        // Only an invalid name needs its path.
+        var table = String(name) is not { } text ? Missing(name, "")
+            : TableNameOf(text, IsName(text) ? name : PathOf(name), permission);
         ThrowIfInvalid();
         return table;
     }
@@ -60,7 +62,8 @@ internal sealed partial class RequestReader
         text.Length is >= MinNameLength and <= MaxNameLength && !text.AsSpan().ContainsAnyExcept(NameCharacters);
 
     /// <summary>Returns the name of an index or table: 3 to 255 letters, digits, '_', '.' or '-'.</summary>
-    public string? Name(string name) => String(name) is { } text ? CheckName(PathOf(name), text) : null;
+    public string? Name(string name) =>
+        String(name) is var text && text is not null && !IsName(text) ? CheckName(PathOf(name), text) : text;
 
     public string RequiredName(string name) => Name(name) ?? Missing(name, "");
 

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
@@ -10,11 +11,11 @@ namespace Dynamo.DynamoDb;
 /// <summary>A request's AWS Signature Version 4, from its <c>Authorization</c> header.</summary>
 /// <param name="KeyId">The access key ID.</param>
 /// <param name="Scope">The credential scope, <c>DATE/REGION/dynamodb/aws4_request</c>. Any region is accepted.</param>
-/// <param name="SignedHeaders">The names of the signed headers, separated by semicolons.</param>
+/// <param name="SignedHeaders">The names of the signed headers.</param>
 /// <param name="Timestamp">The time in <c>X-Amz-Date</c>, or else in <c>Date</c>.</param>
-/// <param name="Value">The signature.</param>
+/// <param name="Value">The signature, in hexadecimal.</param>
 internal sealed record RequestSignature(
-    string KeyId, string Scope, string SignedHeaders, string Timestamp, byte[] Value)
+    string KeyId, ReadOnlyMemory<char> Scope, string[] SignedHeaders, string Timestamp, ReadOnlyMemory<char> Value)
 {
     private const string Algorithm = "AWS4-HMAC-SHA256", TimestampFormat = "yyyyMMdd'T'HHmmss'Z'";
     private const int MaxHeaderLength = 2048;
@@ -22,6 +23,9 @@ internal sealed record RequestSignature(
 
     // Without the target, a captured GetItem could be replayed as a DeleteItem.
     private static readonly string[] RequiredHeaders = ["host", "x-amz-target"];
+
+    // A client signs the same headers in every request, so their list is rarely parsed.
+    private static volatile Tuple<string, string[]> _lastSignedHeaders = new("", [""]);
 
     /// <summary>Parses a request's signature, and checks everything that needs neither a secret nor the body.</summary>
     /// <exception cref="ApiException">The signature is absent, malformed or expired.</exception>
@@ -34,19 +38,20 @@ internal sealed record RequestSignature(
             throw Incomplete($"The Authorization header must contain an {Algorithm} signature. "
                 + "The DynamoDB API takes access keys, not tokens.");
         var credential = Parameter(header, "Credential");
-        if (credential.Split('/') is not [var keyId, var date, _, var service, "aws4_request"])
+        Span<Range> parts = stackalloc Range[6];
+        if (credential.Span.Split(parts, '/') != 5 || credential.Span[parts[4]] is not "aws4_request")
             throw Incomplete("Credential must have exactly 5 slash-delimited elements, "
                 + "e.g. keyid/date/region/service/aws4_request.");
-        if (service != "dynamodb") throw Invalid("Credential should be scoped to correct service: 'dynamodb'.");
-        var signedHeaders = Parameter(header, "SignedHeaders");
-        CheckSignedHeaders(signedHeaders, headers);
+        if (credential.Span[parts[3]] is not "dynamodb")
+            throw Invalid("Credential should be scoped to correct service: 'dynamodb'.");
+        var signedHeaders = CheckSignedHeaders(Parameter(header, "SignedHeaders").Span, headers);
         var timestamp = TimestampOf(headers);
         CheckTimestamp(timestamp, now);
-        if (date != timestamp[..8])
+        if (!credential.Span[parts[1]].SequenceEqual(timestamp.AsSpan(0, 8)))
             throw Invalid("Date in Credential scope does not match YYYYMMDD from ISO-8601 version of date from HTTP.");
         var hex = Parameter(header, "Signature");
-        if (hex.Length != 2 * HMACSHA256.HashSizeInBytes || !hex.All(char.IsAsciiHexDigit)) throw Mismatch();
-        return new(keyId, credential[(keyId.Length + 1)..], signedHeaders, timestamp, Convert.FromHexString(hex));
+        if (!TryDecode(hex.Span, stackalloc byte[HMACSHA256.HashSizeInBytes])) throw Mismatch();
+        return new(credential[parts[0]].ToString(), credential[parts[1].Start..], signedHeaders, timestamp, hex);
     }
 
     /// <summary>Returns the error for a signature that no secret of its key produces.</summary>
@@ -58,51 +63,88 @@ internal sealed record RequestSignature(
     public byte[] SigningKey(string secret)
     {
         var key = Encoding.UTF8.GetBytes("AWS4" + secret);
-        foreach (var part in Scope.Split('/')) key = HMACSHA256.HashData(key, Encoding.Latin1.GetBytes(part));
+        foreach (var part in Scope.ToString().Split('/'))
+            key = HMACSHA256.HashData(key, Encoding.Latin1.GetBytes(part));
         return key;
     }
 
-    /// <summary>Returns the string to sign.</summary>
+    /// <summary>Returns the string to sign, in the given buffer.</summary>
     /// <remarks>The body is always hashed here, whatever <c>X-Amz-Content-SHA256</c> claims.</remarks>
-    public byte[] StringToSign(HttpRequest request, ReadOnlySpan<byte> body)
+    public ReadOnlySpan<byte> StringToSign(HttpRequest request, ReadOnlySpan<byte> body, ArrayBufferWriter<byte> to)
     {
         var target = request.HttpContext.Features.Get<IHttpRequestFeature>()!.RawTarget;
-        var canonical = new StringBuilder(512).Append(request.Method).Append('\n')
-            .Append(target == "/" ? "/\n" : CanonicalTarget(target)).Append('\n');
-        foreach (var name in SignedHeaders.Split(';'))
-            canonical.Append(name).Append(':').AppendJoin(',', request.Headers[name].Select(Trim)).Append('\n');
-        canonical.Append('\n').Append(SignedHeaders).Append('\n').Append(Hash(body));
-        // The server decodes headers as Latin-1, so this restores the bytes that the client signed.
-        var hash = Hash(Encoding.Latin1.GetBytes(canonical.ToString()));
-        return Encoding.Latin1.GetBytes($"{Algorithm}\n{Timestamp}\n{Scope}\n{hash}");
+        to.ResetWrittenCount();
+        Write(to, request.Method, "\n");
+        Write(to, target == "/" ? "/\n" : CanonicalTarget(target), "\n");
+        foreach (var name in SignedHeaders)
+        {
+            Write(to, name, ":");
+            var values = request.Headers[name];
+            for (var i = 0; i < values.Count; i++) Write(to, Trim(values[i] ?? ""), i + 1 < values.Count ? "," : "");
+            Write(to, "\n");
+        }
+
+        for (var i = 0; i < SignedHeaders.Length; i++) Write(to, i == 0 ? "\n" : ";", SignedHeaders[i]);
+        Span<char> hash = stackalloc char[2 * SHA256.HashSizeInBytes];
+        Write(to, "\n", Hash(body, hash));
+
+        Hash(to.WrittenSpan, hash);
+        to.ResetWrittenCount();
+        Write(to, Algorithm, "\n");
+        Write(to, Timestamp, "\n");
+        Write(to, Scope.Span, "\n");
+        Write(to, hash);
+        return to.WrittenSpan;
     }
 
     /// <summary>Returns whether a signing key produces this signature, comparing in constant time.</summary>
-    public bool IsSignedWith(byte[] signingKey, byte[] stringToSign) =>
-        CryptographicOperations.FixedTimeEquals(HMACSHA256.HashData(signingKey, stringToSign), Value);
-
-    private static string Parameter(string header, string name)
+    public bool IsSignedWith(byte[] signingKey, ReadOnlySpan<byte> stringToSign)
     {
-        var parameters = header.AsSpan(Algorithm.Length);
-        foreach (var range in parameters.SplitAny(',', ' '))
+        Span<byte> expected = stackalloc byte[HMACSHA256.HashSizeInBytes], given = stackalloc byte[expected.Length];
+        HMACSHA256.HashData(signingKey, stringToSign, expected);
+        return TryDecode(Value.Span, given) && CryptographicOperations.FixedTimeEquals(expected, given);
+    }
+
+    private static bool TryDecode(ReadOnlySpan<char> hex, Span<byte> bytes) =>
+        hex.Length == 2 * bytes.Length && Convert.FromHexString(hex, bytes, out _, out _) == OperationStatus.Done;
+
+    // The server decodes headers as Latin-1, so this restores the bytes that the client signed.
+    private static void Write(ArrayBufferWriter<byte> to, ReadOnlySpan<char> text, ReadOnlySpan<char> next = default)
+    {
+        to.Advance(Encoding.Latin1.GetBytes(text, to.GetSpan(text.Length)));
+        if (!next.IsEmpty) Write(to, next);
+    }
+
+    private static ReadOnlyMemory<char> Parameter(string header, string name)
+    {
+        var parameters = header.AsMemory(Algorithm.Length);
+        foreach (var range in parameters.Span.SplitAny(',', ' '))
         {
-            var parameter = parameters[range];
-            if (parameter.StartsWith(name, StringComparison.Ordinal) && parameter[name.Length..] is ['=', .. var value])
-                return value.ToString();
+            var parameter = parameters.Span[range];
+            if (parameter.StartsWith(name, StringComparison.Ordinal) && parameter[name.Length..] is ['=', ..])
+                return parameters[range][(name.Length + 1)..];
         }
 
         throw Incomplete($"Authorization header requires '{name}' parameter.");
     }
 
-    private static void CheckSignedHeaders(string signedHeaders, IHeaderDictionary headers)
+    private static string[] CheckSignedHeaders(ReadOnlySpan<char> signedHeaders, IHeaderDictionary headers)
     {
-        var names = signedHeaders.Split(';');
-        // A repeated name would multiply the size of the canonical request.
-        if (names.Distinct(StringComparer.OrdinalIgnoreCase).Count() != names.Length)
-            throw Incomplete("SignedHeaders must not name a header twice.");
+        var (known, names) = _lastSignedHeaders;
+        if (!signedHeaders.SequenceEqual(known))
+        {
+            known = signedHeaders.ToString();
+            names = known.Split(';');
+            // A repeated name would multiply the size of the canonical request.
+            if (names.Distinct(StringComparer.OrdinalIgnoreCase).Count() != names.Length)
+                throw Incomplete("SignedHeaders must not name a header twice.");
+            _lastSignedHeaders = new(known, names);
+        }
+
         foreach (var name in RequiredHeaders)
             if (headers.ContainsKey(name) && !names.Contains(name))
                 throw Incomplete($"'{name}' must be a 'SignedHeader' in the AWS Authorization.");
+        return names;
     }
 
     // The string to sign has the ISO 8601 format, even if the header has that of HTTP.
@@ -144,10 +186,18 @@ internal sealed record RequestSignature(
         static string Encode(string text) => Uri.EscapeDataString(Uri.UnescapeDataString(text));
     }
 
-    private static string Trim(string? value) =>
-        string.Join(' ', (value ?? "").Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries));
+    private static string Trim(string value) =>
+        value is [' ', ..] or [.., ' '] || value.Contains('\t') || value.Contains("  ", StringComparison.Ordinal)
+            ? string.Join(' ', value.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries))
+            : value;
 
-    private static string Hash(ReadOnlySpan<byte> bytes) => Convert.ToHexStringLower(SHA256.HashData(bytes));
+    private static Span<char> Hash(ReadOnlySpan<byte> bytes, Span<char> hex)
+    {
+        Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
+        SHA256.HashData(bytes, hash);
+        Convert.TryToHexStringLower(hash, hex, out _);
+        return hex;
+    }
 
     private static string Format(DateTimeOffset at) =>
         at.UtcDateTime.ToString(TimestampFormat, CultureInfo.InvariantCulture);

@@ -16,7 +16,7 @@ internal sealed class CorruptItems(TimeProvider time, Action<string> warn)
         try
         {
             // Attributes are decoded on demand, so only their use shows damage.
-            if (StoredItem.Of(row.Found)?.Item is not { } item) return null;
+            if (StoredItem.From(row.Found) is not { } item) return null;
             _ = item.Size;
             _ = IndexTerms.Of(table, item);
             return item;

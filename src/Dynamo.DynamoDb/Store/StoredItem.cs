@@ -19,9 +19,9 @@ internal sealed record StoredItem(Item Item, ReadOnlyMemory<byte> Context)
         Decode(found.Siblings[0].Value!) is { } item ? new(item, found.Context) : null;
 
     /// <summary>Decodes the result of a get. Returns null if there is no item, and throws for a failure.</summary>
-    public static StoredItem? From(Outcome outcome) => outcome switch
+    public static Item? From(Outcome outcome) => outcome switch
     {
-        Found found => Of(found),
+        Found found => Decode(found.Siblings[0].Value!),
         NotFound => null,
         _ => throw ApiException.From(outcome),
     };
@@ -29,7 +29,7 @@ internal sealed record StoredItem(Item Item, ReadOnlyMemory<byte> Context)
     /// <summary>Returns the value that stores an item, or for null a marker, with its index terms.</summary>
     public static Value Encode(TableDefinition table, Item? item, Stamp stamp = default) => IndexedValue.Create(
         item is null ? [IndexTerms.MarkerTerm(stamp.Time)] : IndexTerms.Of(table, item),
-        ImageOf(item, stamp).Body.Span);
+        HeaderOf(item, stamp), (item ?? Item.Empty).Bytes.Span);
 
     /// <summary>Returns the value that stores an image. A corrupt item is kept as it is, without terms.</summary>
     public static Value WithTerms(TableDefinition table, Value image) =>
@@ -38,15 +38,8 @@ internal sealed record StoredItem(Item Item, ReadOnlyMemory<byte> Context)
             : IndexedValue.Create([], IndexedValue.PayloadOf(image).Span);
 
     /// <summary>Returns the form of an item, or for null of a marker, in a change log, which has no terms.</summary>
-    public static Value ImageOf(Item? item, Stamp stamp = default)
-    {
-        var attributes = item is null ? [] : item.Bytes.Span;
-        var payload = new WireWriter(attributes.Length + 40);
-        payload.Byte(item is null ? MarkerFormat : Format);
-        payload.Bytes(stamp.Encode());
-        payload.Raw(attributes);
-        return new Value { Body = payload.WrittenMemory };
-    }
+    public static Value ImageOf(Item? item, Stamp stamp = default) =>
+        new() { Body = (byte[])[.. HeaderOf(item, stamp), .. (item ?? Item.Empty).Bytes.Span] };
 
     public static bool IsMarker(Value? value) =>
         value is not null && IndexedValue.PayloadOf(value).Span is [MarkerFormat, > 0 and var length, .. var rest]
@@ -94,5 +87,11 @@ internal sealed record StoredItem(Item Item, ReadOnlyMemory<byte> Context)
         return item.Map.IsDeeperThan(1 + AttributeValue.MaxLevels)
             ? throw new InvalidDataException($"A stored item has more than {AttributeValue.MaxLevels} nesting levels.")
             : item;
+    }
+
+    private static byte[] HeaderOf(Item? item, Stamp stamp)
+    {
+        var extension = stamp.Encode();
+        return [item is null ? MarkerFormat : Format, (byte)extension.Length, .. extension];
     }
 }

@@ -14,9 +14,12 @@ internal readonly struct AttributeValue(AttributeType type, ReadOnlyMemory<byte>
     /// <summary>The deepest nesting of an attribute, and the longest document path. A scalar has one level.</summary>
     public const int MaxLevels = 32;
 
-    private const int DocumentOverhead = 3;
+    private const int DocumentOverhead = 3, MaxStackEntries = 256;
 
     private static readonly byte[] Booleans = [0, 1];
+
+    private static readonly Comparer<MapEntry> ByName =
+        Comparer<MapEntry>.Create(static (left, right) => left.Name.Span.SequenceCompareTo(right.Name.Span));
 
     public static AttributeValue Null => new(AttributeType.NULL, default);
 
@@ -82,13 +85,15 @@ internal readonly struct AttributeValue(AttributeType type, ReadOnlyMemory<byte>
         return new AttributeValue(type, ValueEncoding.EncodeElements(CollectionsMarshal.AsSpan(elements)));
     }
 
-    /// <summary>Creates a map. If a name is repeated, its last value is kept.</summary>
-    public static AttributeValue MapOf(List<MapEntry> entries)
+    /// <inheritdoc cref="MapOf(Span{MapEntry})"/>
+    public static AttributeValue MapOf(List<MapEntry> entries) => MapOf(CollectionsMarshal.AsSpan(entries));
+
+    /// <summary>Creates a map. If a name is repeated, its last value is kept. Overwrites the given entries.</summary>
+    public static AttributeValue MapOf(Span<MapEntry> entries)
     {
-        var given = CollectionsMarshal.AsSpan(entries);
         var isSorted = true;
-        for (var i = 1; isSorted && i < given.Length; i++) isSorted = CompareNames(given[i - 1], given[i]) < 0;
-        return new AttributeValue(AttributeType.M, ValueEncoding.EncodeEntries(isSorted ? given : Sorted(entries)));
+        for (var i = 1; isSorted && i < entries.Length; i++) isSorted = ByName.Compare(entries[i - 1], entries[i]) < 0;
+        return new AttributeValue(AttributeType.M, ValueEncoding.EncodeEntries(isSorted ? entries : Sort(entries)));
     }
 
     /// <summary>Compares two strings, two numbers or two binary values.</summary>
@@ -169,19 +174,22 @@ internal readonly struct AttributeValue(AttributeType type, ReadOnlyMemory<byte>
     /// <summary>Returns the value as DynamoDB's error messages show it, such as <c>{N:5}</c>.</summary>
     public override string ToString() => $"{{{type}:{Contents()}}}";
 
-    private static int CompareNames(MapEntry left, MapEntry right) => left.Name.Span.SequenceCompareTo(right.Name.Span);
-
-    private static Span<MapEntry> Sorted(List<MapEntry> entries)
+    private static Span<MapEntry> Sort(Span<MapEntry> entries)
     {
-        // Order is a stable sort, so the last of several entries with one name stays last.
-        var sorted = entries.Order(Comparer<MapEntry>.Create(CompareNames)).ToArray();
-        var count = 0;
-        for (var i = 0; i < sorted.Length; i++)
+        // The sort is not stable, so the original positions decide among the entries with one name.
+        var positions = entries.Length <= MaxStackEntries ? stackalloc int[entries.Length] : new int[entries.Length];
+        for (var i = 0; i < positions.Length; i++) positions[i] = i;
+        entries.Sort(positions, ByName);
+        var last = 0;
+        for (var i = 1; i < entries.Length; i++)
         {
-            if (i + 1 == sorted.Length || CompareNames(sorted[i], sorted[i + 1]) != 0) sorted[count++] = sorted[i];
+            if (ByName.Compare(entries[last], entries[i]) != 0) last++;
+            else if (positions[i] < positions[last]) continue;
+            entries[last] = entries[i];
+            positions[last] = positions[i];
         }
 
-        return sorted.AsSpan(0, count);
+        return entries[..(last + 1)];
     }
 
     private string Contents() => type switch

@@ -54,27 +54,26 @@ internal sealed class Item : IEquatable<Item>
         get
         {
             Span<byte> utf8 = stackalloc byte[MaxStackNameBytes];
-            return Encoding.UTF8.TryGetBytes(name, utf8, out var length)
-                ? Index.Member(Map, utf8[..length])
-                : Index.Member(Map, Encoding.UTF8.GetBytes(name));
+            utf8 = Encoding.UTF8.TryGetBytes(name, utf8, out var used) ? utf8[..used] : Encoding.UTF8.GetBytes(name);
+            return Index.Member(Map, utf8);
         }
     }
 
     /// <summary>Reads and validates a JSON map of attributes. The caller checks its exact size.</summary>
     /// <exception cref="ApiException">A name or value is invalid, or the item is clearly too large.</exception>
-    public static Item Read(JsonElement json) => new(new ValueReader(MaxSize, TooLargeMessage).ReadMap(json, level: 0));
+    public static Item Read(JsonElement json) => new(new ValueReader(MaxSize, TooLargeMessage).ReadItem(json));
 
     /// <summary>Wraps stored bytes without copying or checking them.</summary>
     /// <remarks>If their structure is corrupt, other members throw <see cref="InvalidDataException"/>.</remarks>
     public static Item FromBytes(ReadOnlyMemory<byte> bytes) => new(new AttributeValue(AttributeType.M, bytes));
 
     /// <summary>Creates an item. If a name is repeated, its last value is kept.</summary>
-    public static Item Of(IEnumerable<KeyValuePair<string, AttributeValue>> attributes) => new(
-        AttributeValue.MapOf([.. attributes.Select(static a => new MapEntry(Encoding.UTF8.GetBytes(a.Key), a.Value))]));
+    public static Item Of(IEnumerable<KeyValuePair<string, AttributeValue>> attributes) => new(AttributeValue.MapOf(
+        attributes.Select(static pair => new MapEntry(Encoding.UTF8.GetBytes(pair.Key), pair.Value)).ToList()));
 
     /// <summary>Returns a copy in which the attribute is added or replaced.</summary>
     public Item With(string name, AttributeValue value) =>
-        new(AttributeValue.MapOf([.. Map.Entries, new MapEntry(Encoding.UTF8.GetBytes(name), value)]));
+        new(AttributeValue.MapOf(Map.Entries.Append(new MapEntry(Encoding.UTF8.GetBytes(name), value)).ToList()));
 
     /// <summary>Returns those of the named top-level attributes that the item has.</summary>
     public Item Only(IEnumerable<string> names)

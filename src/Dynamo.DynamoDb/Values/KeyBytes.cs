@@ -1,5 +1,3 @@
-using System.Buffers;
-
 namespace Dynamo.DynamoDb;
 
 /// <summary>Encodes sequences of key values so that byte order is the order of the sequences.</summary>
@@ -9,27 +7,26 @@ namespace Dynamo.DynamoDb;
 /// </remarks>
 internal static class KeyBytes
 {
-    private static ReadOnlySpan<byte> EscapedZero => [0x00, 0xFF];
-
     private static ReadOnlySpan<byte> Terminator => [0x00, 0x01];
 
-    public static byte[] Delimited(IEnumerable<AttributeValue> values)
+    public static byte[] Delimited(ReadOnlySpan<AttributeValue> values)
     {
-        var output = new ArrayBufferWriter<byte>();
+        var length = 0;
+        foreach (var value in values) length += value.Bytes.Length + value.Bytes.Span.Count((byte)0) + 2;
+        var (output, at) = (new byte[length], 0);
         foreach (var value in values)
         {
-            var rest = value.Bytes.Span;
-            for (int zero; (zero = rest.IndexOf((byte)0)) >= 0; rest = rest[(zero + 1)..])
+            foreach (var next in value.Bytes.Span)
             {
-                output.Write(rest[..zero]);
-                output.Write(EscapedZero);
+                output[at++] = next;
+                if (next == 0) output[at++] = 0xFF;
             }
 
-            output.Write(rest);
-            output.Write(Terminator);
+            Terminator.CopyTo(output.AsSpan(at));
+            at += Terminator.Length;
         }
 
-        return output.WrittenSpan.ToArray();
+        return output;
     }
 
     /// <summary>Returns the bytes of the values that <see cref="Delimited"/> has encoded.</summary>
@@ -46,7 +43,7 @@ internal static class KeyBytes
     }
 
     /// <summary>Returns the common prefix of the sequences whose last value begins with the given last value.</summary>
-    public static byte[] Unterminated(IEnumerable<AttributeValue> values) => Delimited(values)[..^Terminator.Length];
+    public static byte[] Unterminated(ReadOnlySpan<AttributeValue> values) => Delimited(values)[..^Terminator.Length];
 
     /// <summary>Returns the first byte string after all that have the prefix, or null if there is none.</summary>
     public static byte[]? PrefixEnd(ReadOnlySpan<byte> prefix)

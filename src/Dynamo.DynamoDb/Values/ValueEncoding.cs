@@ -153,6 +153,13 @@ internal static class ValueEncoding
             return true;
         }
 
+        public readonly int Count()
+        {
+            var count = 0;
+            foreach (var _ in this) count++;
+            return count;
+        }
+
         public readonly Entries GetEnumerator() => this;
 
         readonly IEnumerator<MapEntry> IEnumerable<MapEntry>.GetEnumerator() => this;

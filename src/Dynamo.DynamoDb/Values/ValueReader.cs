@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 
@@ -17,7 +18,13 @@ internal sealed class ValueReader(int maxSize, string tooLargeMessage)
 
     private const int MaxNameBytes = 65_535;
 
-    private int _remaining = maxSize;
+    private const int ScratchBytes = 32 << 10, MaxPooledEntries = 256;
+
+    // The names and scalars of a map or list wait here until it is encoded. No result refers to the buffer.
+    [ThreadStatic]
+    private static byte[]? t_scratch;
+
+    private int _remaining = maxSize, _scratchUsed;
 
     /// <summary>Gets whether the limit has been exceeded.</summary>
     public bool IsExhausted => _remaining < 0;
@@ -26,7 +33,15 @@ internal sealed class ValueReader(int maxSize, string tooLargeMessage)
     public static ValueReader ForOperands(string parameter) => new(MaxOperandBytes, $"{parameter} exceeds max size");
 
     /// <summary>Reads the value of a top-level attribute or an operand.</summary>
-    public AttributeValue Read(JsonElement json) => ReadValue(json, level: 1);
+    public AttributeValue Read(JsonElement json)
+    {
+        _scratchUsed = 0;
+        var value = ReadValue(json, level: 1);
+        return value.Type.IsOrdered() ? new AttributeValue(value.Type, value.Bytes.ToArray()) : value;
+    }
+
+    /// <summary>Reads the attributes of an item as a map.</summary>
+    public AttributeValue ReadItem(JsonElement json) => ReadMap(json, level: 0);
 
     private AttributeValue ReadValue(JsonElement json, int level)
     {
@@ -52,21 +67,23 @@ internal sealed class ValueReader(int maxSize, string tooLargeMessage)
         return value ?? throw NoType();
     }
 
-    /// <summary>Reads the members of a map at a nesting level, which is 0 for an item.</summary>
-    public AttributeValue ReadMap(JsonElement json, int level)
+    private AttributeValue ReadMap(JsonElement json, int level)
     {
         var members = JsonInput.Members(json);
         Count(json.GetPropertyCount());
-        var entries = new List<MapEntry>(json.GetPropertyCount());
+        var (length, count) = (json.GetPropertyCount(), 0);
+        var entries = length <= MaxPooledEntries ? ArrayPool<MapEntry>.Shared.Rent(length) : new MapEntry[length];
         foreach (var member in members)
         {
             var name = JsonInput.Utf8Name(member);
             CheckName(name.Length);
             Count(name.Length - 1);
-            entries.Add(new MapEntry(name.ToArray(), ReadValue(member.Value, level + 1)));
+            entries[count++] = new MapEntry(Keep(name), ReadValue(member.Value, level + 1));
         }
 
-        return AttributeValue.MapOf(entries);
+        var map = AttributeValue.MapOf(entries.AsSpan(0, count));
+        if (length <= MaxPooledEntries) ArrayPool<MapEntry>.Shared.Return(entries, clearArray: true);
+        return map;
     }
 
     /// <summary>Checks the length in bytes of an attribute name.</summary>
@@ -83,8 +100,8 @@ internal sealed class ValueReader(int maxSize, string tooLargeMessage)
 
     private AttributeValue ReadContents(AttributeType type, JsonElement json, int level) => type switch
     {
-        AttributeType.S => new AttributeValue(type, JsonInput.Utf8Text(json).ToArray()),
-        AttributeType.N => AttributeValue.Of(Number.Parse(JsonInput.Utf8Text(json))),
+        AttributeType.S => new AttributeValue(type, Keep(JsonInput.Utf8Text(json))),
+        AttributeType.N => ReadNumber(json),
         AttributeType.B => new AttributeValue(type, JsonInput.Base64(json)),
         AttributeType.BOOL => AttributeValue.Of(JsonInput.Boolean(json)),
         AttributeType.NULL => JsonInput.Boolean(json)
@@ -94,6 +111,21 @@ internal sealed class ValueReader(int maxSize, string tooLargeMessage)
         AttributeType.M => ReadMap(json, level),
         _ => ReadSet(type, json),
     };
+
+    private AttributeValue ReadNumber(JsonElement json)
+    {
+        Span<byte> stored = stackalloc byte[Number.MaxStoredBytes];
+        return new AttributeValue(AttributeType.N, Keep(stored[..Number.Parse(JsonInput.Utf8Text(json), stored)]));
+    }
+
+    private ReadOnlyMemory<byte> Keep(ReadOnlySpan<byte> bytes)
+    {
+        if (bytes.Length > ScratchBytes - _scratchUsed) return bytes.ToArray();
+        var kept = (t_scratch ??= new byte[ScratchBytes]).AsMemory(_scratchUsed, bytes.Length);
+        bytes.CopyTo(kept.Span);
+        _scratchUsed += bytes.Length;
+        return kept;
+    }
 
     /// <summary>Reads the elements of a list at a nesting level.</summary>
     public AttributeValue ReadList(JsonElement json, int level)

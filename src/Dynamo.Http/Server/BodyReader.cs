@@ -42,18 +42,17 @@ internal static class BodyReader
 
     /// <summary>Returns the body, or null if it is longer than <paramref name="limit"/> bytes.</summary>
     /// <exception cref="BadHttpRequestException">The body is truncated or malformed.</exception>
-    public static Task<byte[]?> Read(HttpRequest request, int limit, CancellationToken cancel) =>
-        Read(request, limit, static _ => true, cancel);
-
-    /// <summary>Also returns null if <paramref name="mayGrowTo"/> rejects a new size of the buffer.</summary>
-    public static async Task<byte[]?> Read(
-        HttpRequest request, int limit, Func<int, bool> mayGrowTo, CancellationToken cancel)
+    public static async Task<byte[]?> Read(HttpRequest request, int limit, CancellationToken cancel)
     {
         if (request.ContentLength > limit) return null;
-        var body = await ReadAll(request, limit, mayGrowTo, cancel).ConfigureAwait(false);
-        if (body is not null) request.HttpContext.Features.Get<RequestLineInterceptor>()?.BodyEnded();
-        return body;
+        var buffer = new byte[InitialSize(request)];
+        if (await Read(request, limit, buffer, budget: null, cancel).ConfigureAwait(false) is not { } body) return null;
+        return body.Count == body.Array!.Length ? body.Array : [.. body];
     }
+
+    /// <summary>Returns the size of the buffer with which to begin reading a body.</summary>
+    public static int InitialSize(HttpRequest request) =>
+        (int)Math.Min(request.ContentLength ?? 4096, InitialBufferBytes);
 
     /// <summary>Returns the body. If it is over <paramref name="limit"/> bytes, sends 413 and returns null.</summary>
     public static async Task<byte[]?> ReadOrReject(HttpRequestContext ctx, int limit, string? message = null)
@@ -68,10 +67,12 @@ internal static class BodyReader
         return null;
     }
 
-    private static async Task<byte[]?> ReadAll(
-        HttpRequest request, int limit, Func<int, bool> mayGrowTo, CancellationToken cancel)
+    /// <summary>Reads the body into a buffer, or into a new one if it does not fit.</summary>
+    /// <returns>The body, or null if it is over the limit or the budget rejects a new size of the buffer.</returns>
+    public static async ValueTask<ArraySegment<byte>?> Read(
+        HttpRequest request, int limit, byte[] buffer, IBodyBudget? budget, CancellationToken cancel)
     {
-        var buffer = new byte[Math.Min(request.ContentLength ?? 4096, InitialBufferBytes)];
+        if (request.ContentLength > limit) return null;
         var length = 0;
         while (true)
         {
@@ -87,7 +88,7 @@ internal static class BodyReader
             {
                 var announced = request.ContentLength <= (long)needed * PreallocationFactor ? (int)request.ContentLength : 0;
                 var size = Math.Max(needed, announced > 0 ? announced : Math.Min(buffer.Length * 2, limit));
-                if (!mayGrowTo(size))
+                if (budget?.TryGrowTo(size) == false)
                 {
                     request.BodyReader.AdvanceTo(read.Buffer.End);
                     return null;
@@ -102,8 +103,15 @@ internal static class BodyReader
             length = needed;
             request.BodyReader.AdvanceTo(read.Buffer.End);
             if (!read.IsCompleted) continue;
-            if (length < buffer.Length) Array.Resize(ref buffer, length);
-            return buffer;
+            request.HttpContext.Features.Get<RequestLineInterceptor>()?.BodyEnded();
+            return new ArraySegment<byte>(buffer, 0, length);
         }
     }
+}
+
+/// <summary>The memory that a request's body may use.</summary>
+internal interface IBodyBudget
+{
+    /// <summary>Attempts to raise the body's share to a size in bytes.</summary>
+    bool TryGrowTo(int size);
 }

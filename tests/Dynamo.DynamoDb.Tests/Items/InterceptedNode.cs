@@ -70,7 +70,7 @@ internal sealed class InterceptedNode
             writer.WriteStartObject();
             var request = new RequestReader(JsonElement.Parse(json.Replace('\'', '"')));
             var call = new ApiCall(_service, request, writer);
-            await call.Admission.LeaveAfter(operation(call)).Unwrap();
+            await call.Admission.Leave(await Task.WhenAny(operation(call)));
             writer.WriteEndObject();
         }
 

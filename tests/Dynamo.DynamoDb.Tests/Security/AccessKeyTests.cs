@@ -1,10 +1,14 @@
+using System.Buffers;
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using Amazon.DynamoDBv2;
 using Amazon.Runtime;
 using Dynamo.Embedded;
 using Dynamo.Http;
 using Dynamo.Platform;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Time.Testing;
 using Sdk = Amazon.DynamoDBv2.Model;
 
@@ -91,6 +95,31 @@ public sealed class AccessKeyTests(AccessKeyTests.Node node) : IClassFixture<Acc
 
         if (expected is null) Assert.Equal("reader", RequestSignature.Read(headers, now).KeyId);
         else Assert.Contains(expected, Assert.Throws<ApiException>(() => RequestSignature.Read(headers, now)).Message);
+    }
+
+    [Fact]
+    public void Random_headers_are_signed_in_their_canonical_form()
+    {
+        var (random, buffer) = (new Random(1), new ArrayBufferWriter<byte>());
+        for (var i = 0; i < 200; i++)
+        {
+            var http = new DefaultHttpContext { Request = { Method = "POST" } };
+            http.Features.Get<IHttpRequestFeature>()!.RawTarget = "/";
+            string[] names = [.. Enumerable.Range(0, random.Next(1, 4)).Select(n => $"h{n}")];
+            foreach (var name in names)
+                http.Request.Headers[name] = Enumerable.Range(0, random.Next(3))
+                    .Select(_ => random.GetString("aé \t", random.Next(5))).ToArray();
+            var lines = names.Select(name => $"{name}:" + string.Join(',', http.Request.Headers[name].Select(
+                value => string.Join(' ', value!.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)))));
+            var canonical = $"POST\n/\n\n{string.Join('\n', lines)}\n\n{string.Join(';', names)}\n{Hash("{}")}";
+
+            var signature = new RequestSignature("id", "scope".AsMemory(), names, "time", default);
+            Assert.Equal(
+                $"AWS4-HMAC-SHA256\ntime\nscope\n{Hash(canonical)}",
+                Encoding.Latin1.GetString(signature.StringToSign(http.Request, "{}"u8, buffer)));
+        }
+
+        static string Hash(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.Latin1.GetBytes(text)));
     }
 
     [Theory]

@@ -46,6 +46,33 @@ public sealed class AttributeValueTests
     public void Equality_ignores_notation_and_the_order_of_sets_and_maps(string left, string right, bool areEqual) =>
         Assert.Equal(areEqual, ValueOf(left) == ValueOf(right));
 
+    [Fact]
+    public void Random_values_are_read_as_a_model_builds_them_and_outlive_later_reads()
+    {
+        var random = new Random(1);
+        var cases = Enumerable.Range(0, 200).Select(_ => Any(levels: 3)).ToList();
+        Assert.Contains(cases, any => any.Value.Bytes.Length > 40_000);
+        Assert.Equal(cases.Select(any => any.Value), cases.ConvertAll(any => ValueOf(any.Json)));
+
+        (string Json, AttributeValue Value) Any(int levels)
+        {
+            var kind = random.Next(levels == 0 ? 2 : 5);
+            var text = random.GetString("abé", random.Next(30) == 0 ? 12_000 : random.Next(4));
+            var number = $"{random.GetString("-+", 1)}{random.Next(999)}.{random.Next(99)}{(levels == 1 ? "e-9" : "")}";
+            if (kind == 0) return ($"{{'S':'{text.Replace("b", @"\u0062")}'}}", AttributeValue.Of(text));
+            if (kind == 1) return ($"{{'N':'{number}'}}", AttributeValue.Of(Number.Parse(number)));
+            var parts = Enumerable.Range(0, levels == 3 && random.Next(50) == 0 ? 300 : random.Next(6))
+                .Select(_ => (Name: random.GetString("ab", random.Next(1, 3)), Part: Any(levels - 1))).ToList();
+            if (kind == 2)
+                return ($"{{'L':[{string.Join(',', parts.Select(each => each.Part.Json))}]}}",
+                    AttributeValue.ListOf(parts.ConvertAll(each => each.Part.Value)));
+            var entries = parts.GroupBy(each => each.Name).OrderBy(same => same.Key, StringComparer.Ordinal)
+                .Select(same => new MapEntry(AttributeValue.Of(same.Key).Bytes, same.Last().Part.Value));
+            return ($"{{'M':{{{string.Join(',', parts.Select(each => $"'{each.Name}':{each.Part.Json}"))}}}}}",
+                new AttributeValue(AttributeType.M, ValueEncoding.EncodeEntries([.. entries])));
+        }
+    }
+
     [Theory]
     [InlineData("{'S':'é'}", 2)]
     [InlineData("{'B':'AP8='}", 2)]

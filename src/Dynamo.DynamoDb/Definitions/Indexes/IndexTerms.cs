@@ -69,14 +69,14 @@ internal static class IndexTerms
     /// <summary>Returns the start of all terms that can satisfy a key condition.</summary>
     public static byte[] PartitionPrefixOf(IndexDefinition index, KeySelection keys)
     {
-        var partitionKey = KeyBytes.Delimited(keys.Partition);
+        var partitionKey = KeyBytes.Delimited(keys.Partition.AsSpan());
         return [.. Prefix(index, HashOf(partitionKey)), .. partitionKey];
     }
 
     /// <summary>Returns the range of the terms that satisfy a key condition.</summary>
     public static IndexRange RangeOf(TableDefinition table, IndexDefinition index, KeySelection keys)
     {
-        var prefix = Prefix(index, HashOf(KeyBytes.Delimited(keys.Partition)));
+        var prefix = Prefix(index, HashOf(KeyBytes.Delimited(keys.Partition.AsSpan())));
         var (from, to) = keys.DelimitedRange();
         return new IndexRange(table.Bucket, IndexedValue.Field, Bound(from), Bound(to));
 
@@ -170,7 +170,7 @@ internal static class IndexTerms
     // Returns null unless all attributes are present and valid. The limit applies to their sum.
     private static AttributeValue[]? ValuesOf(ImmutableArray<KeyAttribute> keys, Item item, int maxBytes)
     {
-        var values = new AttributeValue[keys.Length];
+        AttributeValue[] values = keys.IsEmpty ? [] : new AttributeValue[keys.Length];
         for (var i = 0; i < values.Length; i++)
         {
             if (item[keys[i].Name] is not { } value || value.Type != keys[i].Type || value.Bytes.IsEmpty) return null;
