@@ -20,14 +20,12 @@ public sealed class NodeProcesses : IAsyncDisposable
     ];
 
     private readonly string _folder = Directory.CreateTempSubdirectory("dynamo-nodes-").FullName;
-    private readonly LaunchedProcess?[] _processes;
-    private readonly int[] _httpPorts, _remotePorts;
+    private readonly NodeHosts _hosts;
+    private readonly NodeLauncher _nodes;
     private readonly ITestOutputHelper _output;
     private readonly int _initialMembers;
     private readonly string[] _settings;
-    private readonly string _members;
     private readonly ConcurrentQueue<string> _log = new();
-    private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(5) };
 
     /// <summary>Creates a cluster without starting any node.</summary>
     /// <param name="output">Receives the nodes' logs at the end, which are shown if the test has failed.</param>
@@ -37,16 +35,14 @@ public sealed class NodeProcesses : IAsyncDisposable
     public NodeProcesses(ITestOutputHelper output, int nodes, int more = 0, params string[] settings)
     {
         _output = output;
-        var count = nodes + more;
-        _processes = new LaunchedProcess?[count];
+        Count = nodes + more;
         _initialMembers = nodes;
         _settings = settings;
-        var ports = FreePorts.Next(count * 2);
-        (_httpPorts, _remotePorts) = (ports[..count], ports[count..]);
-        _members = string.Join(',', Enumerable.Range(0, nodes).Select(i => $"\"{Name(i)}@127.0.0.1:{_remotePorts[i]}\""));
+        _hosts = new NodeHosts(Count);
+        _nodes = new NodeLauncher(_hosts, Launch, TimeSpan.FromSeconds(5));
     }
 
-    public int Count => _processes.Length;
+    public int Count { get; }
 
     /// <summary>A configuration file that all nodes read, or "" for none.</summary>
     public string Config { get; init; } = "";
@@ -63,7 +59,7 @@ public sealed class NodeProcesses : IAsyncDisposable
     /// <summary>The points at which the nodes can be held.</summary>
     internal Failpoints Failpoints => new(_folder);
 
-    public IEnumerable<int> Alive => Enumerable.Range(0, Count).Where(i => _processes[i] is { HasExited: false });
+    public IEnumerable<int> Alive => Enumerable.Range(0, Count).Where(_nodes.IsAlive);
 
     /// <summary>The node program under test, which is an assembly or an executable.</summary>
     public static string Program => TestedNode.Launcher ?? ManagedProgram;
@@ -74,13 +70,13 @@ public sealed class NodeProcesses : IAsyncDisposable
             Path.Combine("tests", "Dynamo.Node.Tests"), Path.Combine("src", "Dynamo.Node"), StringComparison.Ordinal),
         "Dynamo.Node.dll");
 
-    public static string Name(int node) => $"node{node + 1}";
+    public static string Name(int node) => NodeHosts.NameOf(node);
 
-    public string Url(int node) => $"http://127.0.0.1:{_httpPorts[node]}";
+    public string Url(int node) => _hosts.Url(node);
 
     public string[] Urls(IEnumerable<int> nodes) => [.. nodes.Select(Url)];
 
-    public int ProcessId(int node) => _processes[node]!.Id;
+    public int ProcessId(int node) => _nodes[node].Id;
 
     /// <summary>Returns a node's data directory.</summary>
     public string Folder(int node) => Path.Combine(_folder, Name(node));
@@ -90,29 +86,33 @@ public sealed class NodeProcesses : IAsyncDisposable
     /// <param name="settings">Settings for this node only, <c>key=value</c> each.</param>
     public void Start(int node, params string[] settings)
     {
-        // Short-lived nodes would spend a tenth of their CPU time recompiling methods that are called only 200 times.
-        // The value is hexadecimal for 10,000.
-        KeyValuePair<string, string>[] environment =
-            [new("DOTNET_TC_CallCountThreshold", "2710"), new(Failpoints.Variable, _folder), .. Environment];
-        _processes[node]?.Dispose();
-        _processes[node] = new LaunchedProcess(
-            Command(node, settings), line => _log.Enqueue($"{Name(node)}: {line}"), null, environment);
+        string[] config = Config.Length > 0 ? ["--config", Config] : [];
+        var members = Enumerable.Range(0, _initialMembers);
+        _nodes.Start(node, members, [.. Wrapper, .. TestedNode.CommandOf(Program), .. config],
+        [
+            $"dynamo.storage.folder={Folder(node)}",
+            "dynamo.cluster.partitions=64",
+            // With a dozen nodes on two cores requests queue up, which would throttle the background work that tests
+            // await.
+            "dynamo.background.queue-target=1s",
+            .. _settings, .. settings,
+        ]);
     }
 
     /// <summary>The output of all nodes so far, oldest first.</summary>
     public string Log => string.Join('\n', _log);
 
     /// <summary>Kills a node with SIGKILL.</summary>
-    public Task Kill(int node) => _processes[node]!.Kill();
+    public Task Kill(int node) => _nodes[node].Kill();
 
     /// <summary>Returns a node's Akka.Remote port.</summary>
-    public int RemotePort(int node) => _remotePorts[node];
+    public int RemotePort(int node) => _hosts.RemotePort(node);
 
     /// <summary>Waits for a process to exit on its own and returns its exit code.</summary>
-    public Task<int> WhenExited(int node) => _processes[node]!.Exited.WaitAsync(DefaultLimit);
+    public Task<int> WhenExited(int node) => _nodes[node].Exited.WaitAsync(DefaultLimit);
 
     /// <summary>Sends SIGTERM, which Windows lacks, and returns the exit code.</summary>
-    public Task<int> Terminate(int node) => _processes[node]!.Terminate().WaitAsync(DefaultLimit);
+    public Task<int> Terminate(int node) => _nodes[node].Terminate().WaitAsync(DefaultLimit);
 
     /// <summary>SIGTERM to all that are alive.</summary>
     public Task TerminateAll() => Task.WhenAll(Alive.ToArray().Select(Terminate));
@@ -201,9 +201,8 @@ public sealed class NodeProcesses : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         foreach (var node in Alive.ToArray()) await Kill(node);
-        foreach (var process in _processes) process?.Dispose();
+        _nodes.Dispose();
         _output.WriteLine(Log);
-        _http.Dispose();
         Membership.Dispose();
         Directory.Delete(_folder, recursive: true);
         AssertNoMissingCode(Log);
@@ -224,33 +223,15 @@ public sealed class NodeProcesses : IAsyncDisposable
             if (MissingCode.Any(line.Contains)) Assert.Fail($"The node lacks code or metadata: {line}");
     }
 
-    private string[] Command(int node, string[] settings) =>
-    [
-        .. Wrapper,
-        .. TestedNode.CommandOf(Program),
-        .. Config.Length > 0 ? (string[])["--config", Config] : [],
-        "-D", $"dynamo.node.name={Name(node)}",
-        "-D", $"dynamo.http.port={_httpPorts[node]}",
-        "-D", $"dynamo.storage.folder={Folder(node)}",
-        "-D", "dynamo.cluster.partitions=64",
-        "-D", $"dynamo.cluster.members=[{_members}]",
-        .. node < _initialMembers ? (string[])[] : ["-D", $"dynamo.node.address=127.0.0.1:{_remotePorts[node]}"],
-        // With a dozen nodes on two cores requests queue up, which would throttle the background work that tests await.
-        "-D", "dynamo.background.queue-target=1s",
-        .. LaunchedProcess.NodeArguments([.. _settings, .. settings]),
-    ];
-
     /// <summary>Returns a node's JSON response to a GET, or null if the request fails.</summary>
-    public async Task<JsonElement?> Admin(int node, string path)
+    public Task<JsonElement?> Admin(int node, string path) => _nodes.Get(node, path);
+
+    private LaunchedProcess Launch(int node, string[] command)
     {
-        try
-        {
-            using var json = JsonDocument.Parse(await _http.GetStringAsync(new Uri(Url(node) + path)));
-            return json.RootElement.Clone();
-        }
-        catch (Exception fault) when (fault is HttpRequestException or TaskCanceledException)
-        {
-            return null;
-        }
+        // Short-lived nodes would spend a tenth of their CPU time recompiling methods that are called only 200 times.
+        // The value is hexadecimal for 10,000.
+        KeyValuePair<string, string>[] environment =
+            [new("DOTNET_TC_CallCountThreshold", "2710"), new(Failpoints.Variable, _folder), .. Environment];
+        return new LaunchedProcess(command, line => _log.Enqueue($"{Name(node)}: {line}"), null, environment);
     }
 }

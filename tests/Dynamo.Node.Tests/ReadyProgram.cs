@@ -1,4 +1,4 @@
-using System.Diagnostics;
+using System.Collections.Concurrent;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
@@ -10,30 +10,27 @@ namespace Dynamo.Node.Tests;
 internal sealed class ReadyProgram : IAsyncDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
-    private readonly Process _process;
-    private readonly Task<string> _errors;
+    private readonly LaunchedProcess _process;
+    private readonly ConcurrentQueue<string> _errors = new();
+    private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private ReadyProgram(Process process) => (_process, _errors) = (process, process.StandardError.ReadToEndAsync());
+    private ReadyProgram(string[] command, string directory) => _process = new LaunchedProcess(
+        command, Read, _errors.Enqueue, [new("DYNAMO_STOP_ON_STDIN_CLOSE", "1"), new("TMPDIR", directory)], directory);
 
     public HttpClient Http { get; } = new(new SocketsHttpHandler { UseProxy = false });
 
     public int Id => _process.Id;
 
+    private string Errors => string.Concat(_errors.Select(static line => line + '\n'));
+
     /// <summary>Starts an assembly or an executable in a working directory, which is also its temporary one.</summary>
     public static async Task<ReadyProgram> Start(string program, string directory, params string[] arguments)
     {
-        string[] command = [.. TestedNode.CommandOf(program), .. arguments];
-        var started = new ReadyProgram(Process.Start(new ProcessStartInfo(command[0], command[1..])
-        {
-            WorkingDirectory = directory,
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-            Environment = { ["DYNAMO_STOP_ON_STDIN_CLOSE"] = "1", ["TMPDIR"] = directory },
-        })!);
+        var started = new ReadyProgram([.. TestedNode.CommandOf(program), .. arguments], directory);
         try
         {
-            await started.ReadUntilReady().WaitAsync(Timeout);
+            await Task.WhenAny(started._ready.Task, started._process.Exited).WaitAsync(Timeout);
+            Assert.True(started._ready.Task.IsCompleted, $"The program has exited: {started.Errors}");
             return started;
         }
         catch
@@ -64,28 +61,22 @@ internal sealed class ReadyProgram : IAsyncDisposable
     /// <summary>Stops a node by closing its input, and returns its exit code and standard error.</summary>
     public async Task<ProgramRun> Stop()
     {
-        _process.StandardInput.Close();
-        await _process.WaitForExitAsync().WaitAsync(Timeout);
-        return new ProgramRun(_process.ExitCode, await _errors);
+        _process.Input.Close();
+        return new ProgramRun(await _process.Exited.WaitAsync(Timeout), Errors);
     }
 
     public async ValueTask DisposeAsync()
     {
-        _process.Kill(entireProcessTree: true);
-        await _process.WaitForExitAsync();
+        await _process.Kill(includeChildren: true);
         _process.Dispose();
         Http.Dispose();
     }
 
-    private async Task ReadUntilReady()
+    private void Read(string line)
     {
-        while (await _process.StandardOutput.ReadLineAsync() is { } line)
-        {
-            if (Regex.Match(line, @"^(?:DynamoDB endpoints|ready): (http\S+)") is { Success: true } endpoint)
-                Http.BaseAddress = new Uri(endpoint.Groups[1].Value);
-            if (line.StartsWith("ready:", StringComparison.Ordinal)) return;
-        }
-
-        Assert.Fail($"The program has exited: {await _errors}");
+        if (_ready.Task.IsCompleted) return;
+        if (Regex.Match(line, @"^(?:DynamoDB endpoints|ready): (http\S+)") is { Success: true } endpoint)
+            Http.BaseAddress = new Uri(endpoint.Groups[1].Value);
+        if (line.StartsWith("ready:", StringComparison.Ordinal)) _ready.SetResult();
     }
 }

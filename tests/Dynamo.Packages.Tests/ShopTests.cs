@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Text.Json;
 using Dynamo.Chaos.Beds;
 using Dynamo.Testing;
 using Microsoft.Playwright;
@@ -21,11 +20,12 @@ public sealed class ShopTests(PackageFixture outside, ITestOutputHelper output)
     {
         var shop = Environment.GetEnvironmentVariable("DYNAMO_SHOP") is { Length: > 0 } named ? named : await outside.Shop;
         using var bed = NamespaceTestbed.TryMake($"dynshop{Environment.ProcessId}-", Nodes, 1, out var reason) ?? throw new InvalidOperationException(reason);
+        using var nodes = new NodeLauncher(bed, (node, command) => Launch(bed, node, command), DefaultLimit);
         try
         {
-            for (var node = 0; node < Nodes; node++) StartNode(bed, node);
-            using var http = new HttpClient(bed.HttpHandler());
-            await Eventually("the nodes reach each other", async () => await CountReachable(http, bed, 0) == Nodes && await CountReachable(http, bed, 2) == Nodes);
+            for (var node = 0; node < Nodes; node++) StartNode(nodes, bed, node);
+            var http = nodes.Http;
+            await Eventually("the nodes reach each other", () => nodes.AreConnected(Nodes));
             foreach (var side in (int[])[0, 1]) StartShop(bed, side, shop);
             await Eventually("both shops are healthy", async () => await IsUp(http, bed, 0) && await IsUp(http, bed, 1));
 
@@ -56,7 +56,7 @@ public sealed class ShopTests(PackageFixture outside, ITestOutputHelper output)
             await ann.Screenshot("shop-cut");
             bed.Switch.HealAll();
 
-            await Eventually("the nodes reach each other again", async () => await CountReachable(http, bed, 0) == Nodes);
+            await Eventually("the nodes reach each other again", () => nodes.AreConnected(Nodes));
             foreach (var page in (WatchedPage[])[ann, bob])
             {
                 await Eventually("the cart has every added item and no removed one", async () =>
@@ -109,19 +109,6 @@ public sealed class ShopTests(PackageFixture outside, ITestOutputHelper output)
         bed.Switch.Set(b, a, PacketConditions.Cut);
     }
 
-    private static async Task<int> CountReachable(HttpClient http, NamespaceTestbed bed, int node)
-    {
-        try
-        {
-            using var status = JsonDocument.Parse(await http.GetStringAsync(new Uri($"{bed.Url(node)}/admin/cluster")));
-            return status.RootElement.GetProperty("members").EnumerateArray().Count(static n => n.GetProperty("reachable").GetBoolean());
-        }
-        catch (HttpRequestException)
-        {
-            return 0;
-        }
-    }
-
     private static async Task<bool> IsUp(HttpClient http, NamespaceTestbed bed, int side)
     {
         try
@@ -138,23 +125,17 @@ public sealed class ShopTests(PackageFixture outside, ITestOutputHelper output)
         }
     }
 
-    private void StartNode(NamespaceTestbed bed, int node)
-    {
-        var members = string.Join(',', Enumerable.Range(0, Nodes).Select(i => $"\"{Testbed.NameOf(i)}@{bed.Host(i)}:{bed.RemotePort(i)}\""));
-        Start(bed, node, outside.NodeProgram,
-            "-D", $"dynamo.node.name={Testbed.NameOf(node)}", "-D", $"dynamo.http.host={bed.Host(node)}", "-D", $"dynamo.http.port={bed.HttpPort(node)}",
-            "-D", "dynamo.storage.engine=memory", "-D", "dynamo.cluster.partitions=16",
-            "-D", $"dynamo.cluster.members=[{members}]");
-    }
+    private void StartNode(NodeLauncher nodes, NamespaceTestbed bed, int node) => nodes.Start(
+        node, Enumerable.Range(0, Nodes), TestedNode.CommandOf(outside.NodeProgram),
+        [$"dynamo.http.host={bed.Host(node)}", "dynamo.storage.engine=memory", "dynamo.cluster.partitions=16"]);
 
     // Each instance has only its local node as a contact, and discovers the others from the ring.
-    private void StartShop(NamespaceTestbed bed, int side, string program) => Start(
-        bed, side, program,
-        "--contact", $"{bed.Host(side)}:{bed.RemotePort(side)}", "--urls", $"http://{bed.Host(side)}:{Port}");
-
-    private void Start(NamespaceTestbed bed, int host, string program, params string[] arguments)
+    private void StartShop(NamespaceTestbed bed, int side, string program)
     {
-        var command = bed.Command(host, [.. TestedNode.CommandOf(program), .. arguments]);
-        _processes.Add(new LaunchedProcess(command, line => _log.Enqueue($"{bed.Host(host)}: {line}")));
+        string[] arguments = ["--contact", bed.RemoteAddress(side), "--urls", $"http://{bed.Host(side)}:{Port}"];
+        _processes.Add(Launch(bed, side, bed.Command(side, [.. TestedNode.CommandOf(program), .. arguments])));
     }
+
+    private LaunchedProcess Launch(NamespaceTestbed bed, int host, string[] command) =>
+        new(command, line => _log.Enqueue($"{bed.Host(host)}: {line}"));
 }

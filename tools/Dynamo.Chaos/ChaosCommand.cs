@@ -184,7 +184,7 @@ internal sealed class ChaosCommand : RootCommand
         {
             if (NamespaceTestbed.TryMake(RunFolder.NamespacePrefix, of.Nodes + of.LinkedNodes, of.Seed, out var reason) is { } made) return made;
             Log($"No network namespaces here, so network faults are disabled: {reason}");
-            return new LoopbackTestbed(of.Nodes + of.LinkedNodes);
+            return new Testbed(of.Nodes + of.LinkedNodes);
         }
     }
 

@@ -28,9 +28,8 @@ internal sealed class Fleet : IDisposable
     private readonly Testbed _bed;
     private readonly string _program;
     private readonly string _logs;
-    private readonly LaunchedProcess?[] _processes;
+    private readonly NodeLauncher _nodes;
     private readonly SmallDisk[] _disks;
-    private readonly HttpClient _http;
 
     /// <summary>Creates the nodes' disks without starting any node.</summary>
     /// <param name="bed">The network environment.</param>
@@ -45,16 +44,16 @@ internal sealed class Fleet : IDisposable
         (_bed, _program, _logs) = (bed, program, logs);
         int[] all = [.. Enumerable.Range(0, nodes)];
         Clusters = linkedNodes == 0 ? [all] : [all[..^linkedNodes], all[^linkedNodes..]];
-        _processes = new LaunchedProcess?[nodes];
         ClockOffsets = new TimeSpan[nodes];
         _disks = [.. Enumerable.Range(0, nodes).Select(i => new SmallDisk(Path.Combine(root, Testbed.NameOf(i)), diskMegabytes))];
-        _http = new HttpClient(bed.HttpHandler()) { Timeout = TimeSpan.FromSeconds(5) };
+        _nodes = new NodeLauncher(
+            bed, (node, command) => new(command, line => AppendLog(node, line)), TimeSpan.FromSeconds(5));
     }
 
     /// <summary>The maximum time to detect an unresponsive node.</summary>
     public static TimeSpan Detection => (PingEvery * SuspectAfter) + ReplicaTimeout;
 
-    public int Count => _processes.Length;
+    public int Count => _disks.Length;
 
     /// <summary>The nodes of each cluster: of one, or of two that are linked.</summary>
     public IReadOnlyList<int[]> Clusters { get; }
@@ -95,14 +94,17 @@ internal sealed class Fleet : IDisposable
     public SmallDisk Disk(int node) => _disks[node];
 
     /// <summary>Returns whether a node's process exists, even if it is paused.</summary>
-    public bool IsAlive(int node) => _processes[node] is { HasExited: false };
+    public bool IsAlive(int node) => _nodes.IsAlive(node);
 
     /// <summary>Starts a node.</summary>
     public void Start(int node)
     {
-        _processes[node]?.Dispose();
-        var command = _bed.Command(node, [.. ClockSkewFault.Prefix(ClockOffsets[node]), .. Arguments(node)]);
-        _processes[node] = new LaunchedProcess(command, line => AppendLog(node, line));
+        // The launcher of a native node also starts the managed one, so every other node runs that.
+        string[] program = _program.EndsWith(".dll", StringComparison.Ordinal)
+            ? ["dotnet", _program]
+            : ["env", $"DYNAMO_NODE_BUILD={(node % 2 == 0 ? "auto" : "managed")}", _program];
+        _nodes.Start(
+            node, ClusterOf(node), [.. ClockSkewFault.Prefix(ClockOffsets[node]), .. program], SettingsOf(node));
     }
 
     /// <summary>The paused node, or null if there is none.</summary>
@@ -125,14 +127,14 @@ internal sealed class Fleet : IDisposable
     /// <summary>Sends a signal to a node's process.</summary>
     public void Signal(int node, int signal)
     {
-        if (IsAlive(node)) Kernel.Signal(_processes[node]!.Id, signal);
+        if (IsAlive(node)) Kernel.Signal(_nodes[node].Id, signal);
     }
 
     /// <summary>Kills a node with SIGKILL.</summary>
-    public Task Kill(int node) => _processes[node]?.Kill() ?? Task.CompletedTask;
+    public Task Kill(int node) => _nodes.Kill(node);
 
     /// <summary>Stops a node gracefully and returns its exit code.</summary>
-    public Task<int> Terminate(int node) => _processes[node]!.Terminate().WaitAsync(StartTimeout);
+    public Task<int> Terminate(int node) => _nodes[node].Terminate().WaitAsync(StartTimeout);
 
     /// <summary>Waits until all nodes serve, and each reaches all of its cluster.</summary>
     public async Task WhenConnected(CancellationToken cancel)
@@ -163,16 +165,8 @@ internal sealed class Fleet : IDisposable
     /// <summary>Polls a condition. On timeout, throws with <paramref name="otherwise"/> in the message.</summary>
     public static async Task Until(Func<Task<bool>> condition, string otherwise, CancellationToken cancel)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(StartTimeout);
-        try
-        {
-            while (!await condition()) await Task.Delay(100, limit.Token);
-        }
-        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
-        {
+        if (!await Polling.Until(condition, StartTimeout, cancel))
             throw new ChaosException($"After {StartTimeout.TotalSeconds:0} seconds {otherwise}.");
-        }
     }
 
     /// <summary>
@@ -214,37 +208,18 @@ internal sealed class Fleet : IDisposable
     }
 
     /// <summary>Sends a GET and returns the JSON response, or null on failure.</summary>
-    public async Task<JsonElement?> Get(int node, string path)
-    {
-        try
-        {
-            using var json = JsonDocument.Parse(await _http.GetStringAsync(new Uri(_bed.Url(node) + path)));
-            return json.RootElement.Clone();
-        }
-        catch (Exception fault) when (fault is HttpRequestException or TaskCanceledException or IOException or JsonException)
-        {
-            return null;
-        }
-    }
+    public Task<JsonElement?> Get(int node, string path) => _nodes.Get(node, path);
 
     /// <summary>Sends a POST with an optional JSON body and returns the JSON response, or null on failure.</summary>
     public async Task<JsonElement?> Post(int node, string path, object? body = null)
     {
-        try
-        {
-            using var content = body is null ? null : JsonContent.Create(body);
-            using var response = await _http.PostAsync(new Uri(_bed.Url(node) + path), content);
-            using var json = JsonDocument.Parse(await response.Content.ReadAsStringAsync());
-            return json.RootElement.Clone();
-        }
-        catch (Exception fault) when (fault is HttpRequestException or TaskCanceledException or IOException or JsonException)
-        {
-            return null;
-        }
+        var response = await _nodes.Send(HttpMethod.Post, node, path, body is null ? null : JsonContent.Create(body));
+        return NodeLauncher.JsonOf(response.Body);
     }
 
     /// <summary>Sends a PUT and returns the status code (0 if there was no response) and the body.</summary>
-    public Task<(int Status, string Body)> Put(int node, string path, HttpContent body) => Send(HttpMethod.Put, node, path, body);
+    public Task<(int Status, string Body)> Put(int node, string path, HttpContent body) =>
+        _nodes.Send(HttpMethod.Put, node, path, body);
 
     /// <summary>
     /// Creates a bucket type with JSON properties in every cluster and waits until all nodes have it.
@@ -265,22 +240,8 @@ internal sealed class Fleet : IDisposable
         Task Change(int node, string what, string json) => Until(async () =>
         {
             using var body = new StringContent(json, Encoding.UTF8, "application/json");
-            return (await Send(HttpMethod.Post, node, "/admin/types/" + what, body)).Status is 200 or 202 or 204;
+            return (await _nodes.Send(HttpMethod.Post, node, "/admin/types/" + what, body)).Status is 200 or 202 or 204;
         }, $"the bucket type {name} cannot be made", cancel);
-    }
-
-    private async Task<(int Status, string Body)> Send(HttpMethod method, int node, string path, HttpContent body)
-    {
-        try
-        {
-            using var request = new HttpRequestMessage(method, _bed.Url(node) + path) { Content = body };
-            using var response = await _http.SendAsync(request);
-            return ((int)response.StatusCode, await response.Content.ReadAsStringAsync());
-        }
-        catch (Exception fault) when (fault is HttpRequestException or TaskCanceledException or IOException)
-        {
-            return (0, fault.Message);
-        }
     }
 
     /// <summary>Returns the path of a node's log.</summary>
@@ -289,9 +250,8 @@ internal sealed class Fleet : IDisposable
     /// <summary>Kills the remaining processes and unmounts the disks.</summary>
     public void Dispose()
     {
-        foreach (var process in _processes) process?.Dispose();
+        _nodes.Dispose();
         foreach (var disk in _disks) disk.Dispose();
-        _http.Dispose();
     }
 
     private void AppendLog(int node, string line)
@@ -305,38 +265,24 @@ internal sealed class Fleet : IDisposable
     private string PeerSetting(int[] cluster) =>
         $"dynamo.dynamodb.peers.{RegionOf(cluster[0])}.endpoints={string.Join(',', cluster.Select(_bed.DynamoDbUrl))}";
 
-    private string[] Arguments(int node)
-    {
-        var members = string.Join(',', ClusterOf(node).Select(i => $"\"{Testbed.NameOf(i)}@{_bed.Host(i)}:{_bed.RemotePort(i)}\""));
-        string[] settings =
-        [
-            $"dynamo.node.name={Testbed.NameOf(node)}",
-            $"dynamo.http.host={_bed.Host(node)}",
-            $"dynamo.http.port={_bed.HttpPort(node)}",
-            $"dynamo.http.token=",
-            $"dynamo.storage.folder={_disks[node].Folder}",
-            $"dynamo.storage.engine={Engine}",
-            // Small, so that faults also hit snapshots, truncation and flushes.
-            Engine == "akka-persistence" ? "dynamo.storage.akka-persistence.snapshot-after=1MiB" : "dynamo.storage.redo-log=512KiB",
-            $"dynamo.cluster.partitions={Partitions}",
-            $"dynamo.cluster.key={KeyOf(ClusterOf(node))}",
-            $"dynamo.cluster.members=[{members}]",
-            $"dynamo.requests.replica-timeout={ReplicaTimeout.TotalMilliseconds}ms",
-            $"dynamo.failure-detector.ping-every={PingEvery.TotalMilliseconds}ms",
-            $"dynamo.failure-detector.suspect-after={SuspectAfter}",
-            // Short intervals, so that tombstones are reaped within a run and anti-entropy runs between faults.
-            "dynamo.tombstones.reap-after=5s",
-            "dynamo.anti-entropy.round=30s",
-            "dynamo.anti-entropy.after-return=5s",
-            .. ServesDynamoDb ? _bed.DynamoDbSettings(node) : [],
-            .. HasRegions ? Clusters.Select(PeerSetting).Append($"dynamo.dynamodb.region={RegionOf(node)}") : [],
-            .. Settings,
-        ];
-
-        // The launcher of a native node also starts the managed one, so every other node runs that.
-        string[] program = _program.EndsWith(".dll", StringComparison.Ordinal)
-            ? ["dotnet", _program]
-            : ["env", $"DYNAMO_NODE_BUILD={(node % 2 == 0 ? "auto" : "managed")}", _program];
-        return [.. program, .. LaunchedProcess.NodeArguments(settings)];
-    }
+    private string[] SettingsOf(int node) =>
+    [
+        .. _bed.OpenHttpSettings(node),
+        $"dynamo.storage.folder={_disks[node].Folder}",
+        $"dynamo.storage.engine={Engine}",
+        // Small, so that faults also hit snapshots, truncation and flushes.
+        Engine == "akka-persistence" ? "dynamo.storage.akka-persistence.snapshot-after=1MiB" : "dynamo.storage.redo-log=512KiB",
+        $"dynamo.cluster.partitions={Partitions}",
+        $"dynamo.cluster.key={KeyOf(ClusterOf(node))}",
+        $"dynamo.requests.replica-timeout={ReplicaTimeout.TotalMilliseconds}ms",
+        $"dynamo.failure-detector.ping-every={PingEvery.TotalMilliseconds}ms",
+        $"dynamo.failure-detector.suspect-after={SuspectAfter}",
+        // Short intervals, so that tombstones are reaped within a run and anti-entropy runs between faults.
+        "dynamo.tombstones.reap-after=5s",
+        "dynamo.anti-entropy.round=30s",
+        "dynamo.anti-entropy.after-return=5s",
+        .. ServesDynamoDb ? _bed.DynamoDbSettings(node) : [],
+        .. HasRegions ? Clusters.Select(PeerSetting).Append($"dynamo.dynamodb.region={RegionOf(node)}") : [],
+        .. Settings,
+    ];
 }

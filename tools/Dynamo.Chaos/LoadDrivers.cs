@@ -1,5 +1,5 @@
-using System.Diagnostics;
 using Dynamo.Chaos.Beds;
+using Dynamo.Testing;
 using Dynamo.Testing.Load;
 
 namespace Dynamo.Chaos;
@@ -22,7 +22,7 @@ internal sealed class LoadDrivers : IDisposable
     private readonly int _perNode;
     private readonly CancellationTokenSource _stop = new();
     private readonly List<Task> _clients = [];
-    private Process? _library;
+    private LaunchedProcess? _library;
 
     /// <summary>Prepares the load without starting it.</summary>
     /// <param name="fleet">The nodes under test.</param>
@@ -68,11 +68,11 @@ internal sealed class LoadDrivers : IDisposable
     public async Task Stop()
     {
         await _stop.CancelAsync();
-        _library?.StandardInput.Close();
+        _library?.Input.Close();
         await Task.WhenAll(_clients);
         if (_library is null) return;
-        await _library.WaitForExitAsync().WaitAsync(TimeSpan.FromMinutes(1));
-        if (_library.ExitCode != 0) throw new ChaosException($"The Dynamo.Client load exited with code {_library.ExitCode}.");
+        if (await _library.Exited.WaitAsync(TimeSpan.FromMinutes(1)) is not 0 and var exitCode)
+            throw new ChaosException($"The Dynamo.Client load exited with code {exitCode}.");
     }
 
     /// <summary>Creates a caller-driven client for each node, all with the same name in the history.</summary>
@@ -93,7 +93,6 @@ internal sealed class LoadDrivers : IDisposable
     public void Dispose()
     {
         _stop.Cancel();
-        if (_library is { HasExited: false }) _library.Kill();
         _library?.Dispose();
         _history.Dispose();
         _http.Dispose();
@@ -104,21 +103,17 @@ internal sealed class LoadDrivers : IDisposable
 
     private void StartLibrary(ulong seed, string program, string run)
     {
-        string[] contacts = [.. _fleet.Clusters.Select(cluster => string.Join(',', cluster.Select(i => $"{_fleet.Testbed.Host(i)}:{_fleet.Testbed.RemotePort(i)}")))];
+        string[] contacts = [.. _fleet.Clusters.Select(_fleet.Testbed.Contacts)];
         var host = _fleet.Testbed.Switch is null ? "127.0.0.1" : _fleet.Testbed.Host(_fleet.Count);
         var command = _fleet.Testbed.Command(
             null, "dotnet", program, "client-load", $"--run={run}", "--contacts", contacts[0], "--fallback", string.Join(',', contacts[1..]),
             "--host", host, "--clients", $"{OverLibrary}", "--keys", $"{_state.Keys}", "--pause", $"{PauseMilliseconds}", "--seed", $"{seed}",
             "--first", "2", "--step", "2");
-        _library = new Process
+        _library = new LaunchedProcess(command, Record, Console.Error.WriteLine);
+
+        void Record(string line)
         {
-            StartInfo = new ProcessStartInfo(command[0], command[1..]) { RedirectStandardInput = true, RedirectStandardOutput = true },
-        };
-        _library.OutputDataReceived += (_, line) =>
-        {
-            if (line.Data is { } text && HistoryLine.Parse(text) is { } parsed) _history.Note(parsed);
-        };
-        _library.Start();
-        _library.BeginOutputReadLine();
+            if (HistoryLine.Parse(line) is { } parsed) _history.Note(parsed);
+        }
     }
 }

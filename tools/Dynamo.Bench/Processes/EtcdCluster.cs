@@ -7,7 +7,6 @@ internal sealed class EtcdCluster : ServerGroup
 {
     public const string Program = "etcd";
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     private readonly string[] _clientUrls;
 
     private EtcdCluster(int members) => _clientUrls = FreeUrls(members);
@@ -19,11 +18,11 @@ internal sealed class EtcdCluster : ServerGroup
     public string Urls => string.Join(',', _clientUrls);
 
     /// <summary>Starts the members and waits until each reports that it is healthy.</summary>
-    public static async Task<EtcdCluster> Start(BenchEnvironment env, int members, CancellationToken cancel)
+    public static Task<EtcdCluster> Start(BenchEnvironment env, int members, CancellationToken cancel)
     {
         var (cluster, peerUrls, folder) = (new EtcdCluster(members), FreeUrls(members), env.EmptyFolder());
         var initialCluster = string.Join(',', peerUrls.Select(static (url, i) => $"{NameOf(i)}={url}"));
-        try
+        return Started(cluster, () =>
         {
             for (var i = 0; i < members; i++)
             {
@@ -37,14 +36,8 @@ internal sealed class EtcdCluster : ServerGroup
                 cluster.Add(NameOf(i), env, command);
             }
 
-            await cluster.WhenHealthy(env, cancel);
-            return cluster;
-        }
-        catch
-        {
-            await cluster.DisposeAsync();
-            throw;
-        }
+            return cluster.WhenHealthy(env, cancel);
+        });
     }
 
     /// <summary>Returns the index of the member that is the Raft leader.</summary>
@@ -68,23 +61,9 @@ internal sealed class EtcdCluster : ServerGroup
     private async Task WhenHealthy(BenchEnvironment env, CancellationToken cancel)
     {
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(StartTimeout);
-        try
-        {
-            foreach (var url in _clientUrls)
-            {
-                while (!await IsHealthy(http, url, limit.Token))
-                {
-                    CheckAlive();
-                    await Task.Delay(PollInterval, limit.Token);
-                }
-            }
-        }
-        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
-        {
-            throw new BenchException($"etcd did not become healthy within a minute; its logs are in {env.Logs}.");
-        }
+        var otherwise = $"etcd is not healthy; its logs are in {env.Logs}";
+        foreach (var url in _clientUrls)
+            await Until(() => IsHealthy(http, url, cancel), otherwise, cancel, StartTimeout);
     }
 
     private static async Task<bool> IsHealthy(HttpClient http, string url, CancellationToken cancel)

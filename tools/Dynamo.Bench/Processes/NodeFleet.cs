@@ -1,5 +1,4 @@
-using System.Net;
-using System.Net.Http.Json;
+using System.Text;
 using System.Text.Json;
 using Dynamo.Chaos.Beds;
 using Dynamo.Cli;
@@ -8,24 +7,21 @@ using Dynamo.Testing;
 namespace Dynamo.Bench.Processes;
 
 /// <summary>A local cluster of node processes, with default settings except for addresses and ports.</summary>
-internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
+internal sealed class NodeFleet : ServerGroup
 {
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(5);
     private readonly BenchEnvironment _place;
     private readonly string _folder, _name;
     private readonly Testbed _bed;
-    private readonly ChildProcess?[] _processes;
-    private readonly HttpClient _http;
+    private readonly NodeLauncher _nodes;
     private readonly int _initialMembers;
-    private readonly Func<int, string>? _zoneOf;
 
     private NodeFleet(BenchEnvironment env, int founders, int nodes, string engine, Testbed? bed, Func<int, string>? zoneOf, string name)
     {
-        (_place, _initialMembers, Engine, _zoneOf, _name) = (env, founders, engine, zoneOf, name);
+        (_place, _initialMembers, Engine, _name) = (env, founders, engine, name);
         _folder = env.EmptyFolder();
-        _bed = bed ?? new LoopbackTestbed(nodes);
-        _http = new HttpClient(_bed.HttpHandler()) { Timeout = TimeSpan.FromSeconds(30) };
-        _processes = new ChildProcess?[nodes];
+        _bed = bed ?? new Testbed(nodes);
+        _nodes = new NodeLauncher(_bed, Launch, TimeSpan.FromSeconds(30)) { ZoneOf = zoneOf };
     }
 
     /// <summary>The storage engine of the nodes that are started from now on.</summary>
@@ -35,10 +31,14 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
     public IReadOnlyList<string> LaterSettings { get; set; } = [];
 
     /// <summary>The Akka.Remote addresses of the initial members, comma-separated.</summary>
-    public string Contacts => string.Join(',', Enumerable.Range(0, _initialMembers).Select(RemoteOf));
+    public string Contacts => _bed.Contacts(InitialMembers);
 
     /// <summary>The DynamoDB endpoints of the initial members.</summary>
-    public Uri[] TableNodes => [.. Enumerable.Range(0, _initialMembers).Select(node => new Uri(DynamoDbUrlOf(node)))];
+    public Uri[] TableNodes => [.. InitialMembers.Select(node => new Uri(DynamoDbUrlOf(node)))];
+
+    protected override IEnumerable<ChildProcess> Processes => _nodes.Processes.Cast<ChildProcess>();
+
+    private IEnumerable<int> InitialMembers => Enumerable.Range(0, _initialMembers);
 
     private IReadOnlyList<string> Launcher { get; init; } = [];
 
@@ -52,22 +52,16 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
     /// <param name="zoneOf">Returns an initial member's zone; null for no zones.</param>
     /// <param name="name">The cluster's name.</param>
     /// <param name="launcher">A command that precedes each node's own, or null for none.</param>
-    public static async Task<NodeFleet> Start(
+    public static Task<NodeFleet> Start(
         BenchEnvironment env, int nodes, string engine, CancellationToken cancel, int more = 0, Testbed? bed = null, Func<int, string>? zoneOf = null,
         string name = "dynamo", IReadOnlyList<string>? launcher = null)
     {
         var fleet = new NodeFleet(env, nodes, nodes + more, engine, bed, zoneOf, name) { Launcher = launcher ?? [] };
-        try
+        return Started(fleet, () =>
         {
             for (var node = 0; node < nodes; node++) fleet.Start(node);
-            await fleet.WhenConnected(nodes, cancel);
-            return fleet;
-        }
-        catch
-        {
-            await fleet.DisposeAsync();
-            throw;
-        }
+            return fleet.WhenConnected(nodes, cancel);
+        });
     }
 
     /// <summary>A node's HTTP address.</summary>
@@ -83,93 +77,37 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
     public string FolderOf(int node) => Path.Combine(_folder, Testbed.NameOf(node));
 
     /// <summary>Returns a running node's process.</summary>
-    public ChildProcess ProcessOf(int node) => _processes[node]!;
+    public override ChildProcess ProcessOf(int server) => (ChildProcess)_nodes[server];
 
     /// <summary>Starts an initial member or a joining node.</summary>
     public void Start(int node)
     {
-        var members = string.Join(',', Enumerable.Range(0, _initialMembers).Select(MemberOf));
-        List<string> settings =
-        [
-            $"dynamo.node.name={Testbed.NameOf(node)}", $"dynamo.http.host={_bed.Host(node)}",
-            $"dynamo.http.port={_bed.HttpPort(node)}", "dynamo.http.token=",
-            $"dynamo.storage.folder={FolderOf(node)}", $"dynamo.storage.engine={Engine}",
-            $"dynamo.cluster.members=[{members}]",
-            $"dynamo.cluster.name={_name}", .. _place.NodeSettings, .. LaterSettings,
-        ];
-        if (_place.ServesDynamoDb) settings.AddRange(_bed.DynamoDbSettings(node));
-        if (node >= _initialMembers) settings.Add($"dynamo.node.address=\"{RemoteOf(node)}\"");
         var (program, arguments) = ProgramCommand.Of(_place.Programs.Node);
-        _processes[node] = ChildProcess.Start(
-            Testbed.NameOf(node), _place,
-            _bed.Command(node, [.. Launcher, program, .. arguments, .. LaunchedProcess.NodeArguments(settings)]),
-            isQuiet: true);
+        _nodes.Start(node, InitialMembers, [.. Launcher, program, .. arguments],
+        [
+            .. _bed.OpenHttpSettings(node), $"dynamo.cluster.name={_name}",
+            $"dynamo.storage.folder={FolderOf(node)}", $"dynamo.storage.engine={Engine}",
+            .. _place.NodeSettings, .. LaterSettings, .. _place.ServesDynamoDb ? _bed.DynamoDbSettings(node) : [],
+        ]);
     }
 
     /// <summary>Kills a node's process.</summary>
     public async Task Kill(int node)
     {
-        await ProcessOf(node).Kill(includeChildren: false);
+        await _nodes.Kill(node);
         await Stop(node);
     }
 
     /// <summary>Stops a node gracefully.</summary>
-    public async Task Stop(int node)
-    {
-        await ProcessOf(node).DisposeAsync();
-        _processes[node] = null;
-    }
-
-    /// <inheritdoc/>
-    public TimeSpan Processor => _processes.OfType<ChildProcess>().Aggregate(TimeSpan.Zero, static (sum, p) => sum + p.Processor);
-
-    /// <inheritdoc/>
-    public void CheckAlive()
-    {
-        if (_processes.FirstOrDefault(static p => p is { HasCrashed: true }) is { } lost) throw lost.Lost();
-    }
+    public async Task Stop(int node) => await ProcessOf(node).DisposeAsync();
 
     /// <summary>Waits until the first <paramref name="nodes"/> nodes can reach each other.</summary>
     public Task WhenConnected(int nodes, CancellationToken cancel) => Until(
-        async () =>
-        {
-            for (var node = 0; node < nodes; node++)
-                if (await Get(node, "/admin/cluster", cancel) is not { } cluster || Reachable(cluster) < nodes) return false;
-            return true;
-        },
-        "the nodes have not reached each other", cancel, StartTimeout * Math.Max(1, nodes / 3.0));
-
-    /// <summary>Polls a condition. On timeout, throws with <paramref name="otherwise"/> in the message.</summary>
-    public async Task Until(Func<Task<bool>> condition, string otherwise, CancellationToken cancel, TimeSpan? timeout = null)
-    {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(timeout ?? StartTimeout);
-        try
-        {
-            while (!await condition())
-            {
-                CheckAlive();
-                await Task.Delay(100, limit.Token);
-            }
-        }
-        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
-        {
-            throw new BenchException($"After {(timeout ?? StartTimeout).TotalSeconds:0} seconds {otherwise}.");
-        }
-    }
+        () => _nodes.AreConnected(nodes, cancel), "the nodes have not reached each other", cancel,
+        StartTimeout * Math.Max(1, nodes / 3.0));
 
     /// <summary>Sends a GET and returns the JSON response, or null on failure.</summary>
-    public async Task<JsonElement?> Get(int node, string path, CancellationToken cancel)
-    {
-        try
-        {
-            return await _http.GetFromJsonAsync<JsonElement>(new Uri(UrlOf(node) + path), cancel);
-        }
-        catch (Exception fault) when (fault is HttpRequestException or IOException or JsonException)
-        {
-            return null;
-        }
-    }
+    public Task<JsonElement?> Get(int node, string path, CancellationToken cancel) => _nodes.Get(node, path, cancel);
 
     /// <summary>Returns whether the anti-entropy exchanges triggered by a start or a repair have finished.</summary>
     public async Task<bool> HasCompared(CancellationToken cancel)
@@ -187,10 +125,8 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
     /// <exception cref="BenchException">The node rejected the request.</exception>
     public async Task Post(int node, string path, CancellationToken cancel, string? json = null)
     {
-        using var body = json is null ? null : new StringContent(json, System.Text.Encoding.UTF8, "application/json");
-        using var answer = await _http.PostAsync(new Uri(UrlOf(node) + path), body, cancel);
-        if (!answer.IsSuccessStatusCode)
-            throw new BenchException($"POST {path} returned {(int)answer.StatusCode}: {(await answer.Content.ReadAsStringAsync(cancel)).Trim()}");
+        var (status, body) = await _nodes.Send(HttpMethod.Post, node, path, json is null ? null : Json(json), cancel);
+        if (status is not (>= 200 and < 300)) throw new BenchException($"POST {path} returned {status}: {body.Trim()}");
     }
 
     /// <summary>Sets the given JSON properties on a bucket.</summary>
@@ -198,12 +134,10 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
     public Task SetBucketProperties(string bucket, string properties, CancellationToken cancel) =>
         Configure(HttpMethod.Put, $"/buckets/{bucket}/props", $$"""{"props":{{properties}}}""", cancel);
 
-    public async ValueTask DisposeAsync()
+    public override async ValueTask DisposeAsync()
     {
-        // The data is discarded, so there is no reason to wait for the nodes to drain.
-        foreach (var process in _processes.OfType<ChildProcess>()) await process.Kill();
-        foreach (var process in _processes.OfType<ChildProcess>()) await process.DisposeAsync();
-        _http.Dispose();
+        await base.DisposeAsync();
+        _nodes.Dispose();
         if (Directory.Exists(_folder)) Directory.Delete(_folder, recursive: true);
     }
 
@@ -211,21 +145,15 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
     private Task Configure(HttpMethod method, string path, string json, CancellationToken cancel) => Until(
         async () =>
         {
-            using var request = new HttpRequestMessage(method, new Uri(UrlOf(0) + path));
-            request.Content = new StringContent(json, System.Text.Encoding.UTF8, "application/json");
-            using var response = await _http.SendAsync(request, cancel);
-            if (response.IsSuccessStatusCode) return true;
-            if (response.StatusCode == HttpStatusCode.ServiceUnavailable) return false;
-            var message = (await response.Content.ReadAsStringAsync(cancel)).Trim();
-            throw new BenchException($"{method} {path} returned {(int)response.StatusCode}: {message}");
+            var (status, body) = await _nodes.Send(method, 0, path, Json(json), cancel);
+            if (status is >= 200 and < 300) return true;
+            if (status == 503) return false;
+            throw new BenchException($"{method} {path} returned {status}: {body.Trim()}");
         },
         $"{method} {path} still returns 503", cancel, TimeSpan.FromMinutes(1));
 
-    private string MemberOf(int node) => _zoneOf is null ? $"\"{Testbed.NameOf(node)}@{RemoteOf(node)}\""
-        : $$"""{name="{{Testbed.NameOf(node)}}",host="{{_bed.Host(node)}}",port={{_bed.RemotePort(node)}},zone="{{_zoneOf(node)}}"}""";
+    private static StringContent Json(string json) => new(json, Encoding.UTF8, "application/json");
 
-    private string RemoteOf(int node) => $"{_bed.Host(node)}:{_bed.RemotePort(node)}";
-
-    private static int Reachable(JsonElement cluster) =>
-        cluster.GetProperty("members").EnumerateArray().Count(static m => m.GetProperty("reachable").GetBoolean());
+    private ChildProcess Launch(int node, string[] command) =>
+        ChildProcess.Start(Testbed.NameOf(node), _place, command, isQuiet: true);
 }

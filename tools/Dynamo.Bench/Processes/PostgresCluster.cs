@@ -34,19 +34,10 @@ internal sealed class PostgresCluster : ServerGroup
     }
 
     /// <summary>Starts the server, with settings of the form <c>name=value</c>.</summary>
-    public static async Task<PostgresCluster> Start(BenchEnvironment env, string[] settings, CancellationToken cancel)
+    public static Task<PostgresCluster> Start(BenchEnvironment env, string[] settings, CancellationToken cancel)
     {
         var cluster = new PostgresCluster(env);
-        try
-        {
-            await cluster.StartServer(env.EmptyFolder(), settings, cancel);
-            return cluster;
-        }
-        catch
-        {
-            await cluster.DisposeAsync();
-            throw;
-        }
+        return Started(cluster, () => cluster.StartServer(env.EmptyFolder(), settings, cancel));
     }
 
     // PostgreSQL refuses to run as root.
@@ -62,14 +53,9 @@ internal sealed class PostgresCluster : ServerGroup
         var options = settings.Select(static setting => $"--{setting}");
         string[] command = ["postgres", "-D", data, "-h", "127.0.0.1", "-p", _port, "-k", "", .. options];
         Add("postgres", _env, Unprivileged(command));
-        var end = DateTime.UtcNow + StartTimeout;
-        while (await Output(["psql", .. Connection, "-XAtc", "SELECT true", "postgres"], cancel) is not (0, "t"))
-        {
-            CheckAlive();
-            if (DateTime.UtcNow > end)
-                throw new BenchException($"PostgreSQL did not start; its logs are in {_env.Logs}.");
-            await Task.Delay(200, cancel);
-        }
+        await Until(
+            async () => await Output(["psql", .. Connection, "-XAtc", "SELECT true", "postgres"], cancel) is (0, "t"),
+            $"PostgreSQL has not started; its logs are in {_env.Logs}", cancel, StartTimeout);
     }
 
     private static async Task Execute(string[] command, CancellationToken cancel)

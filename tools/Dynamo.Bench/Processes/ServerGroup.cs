@@ -1,28 +1,65 @@
+using Dynamo.Chaos;
+
 namespace Dynamo.Bench.Processes;
 
-/// <summary>The processes of a third-party cluster whose data is discarded after the benchmark.</summary>
+/// <summary>The processes of a cluster whose data is discarded after the benchmark.</summary>
 internal abstract class ServerGroup : ILoadTarget, IAsyncDisposable
 {
+    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromMinutes(5);
     private readonly List<ChildProcess> _processes = [];
 
     /// <inheritdoc/>
-    public TimeSpan Processor => _processes.Aggregate(TimeSpan.Zero, static (sum, p) => sum + p.Processor);
+    public TimeSpan Processor => Processes.Aggregate(TimeSpan.Zero, static (sum, p) => sum + p.ProcessorTime);
+
+    protected virtual IEnumerable<ChildProcess> Processes => _processes;
 
     /// <inheritdoc/>
     public void CheckAlive()
     {
-        if (_processes.FirstOrDefault(static p => p.HasCrashed) is { } lost) throw lost.Lost();
+        if (Processes.FirstOrDefault(static p => p.HasCrashed) is { } lost) throw lost.Lost();
     }
 
     /// <summary>Returns a server's process, in the order of starting.</summary>
-    public ChildProcess ProcessOf(int server) => _processes[server];
+    public virtual ChildProcess ProcessOf(int server) => _processes[server];
 
-    public async ValueTask DisposeAsync()
+    /// <summary>Polls a condition. On timeout, throws with <paramref name="otherwise"/> in the message.</summary>
+    /// <exception cref="BenchException">A process has exited, or the timeout has elapsed.</exception>
+    public async Task Until(
+        Func<Task<bool>> condition, string otherwise, CancellationToken cancel, TimeSpan? timeout = null)
     {
-        // A graceful stop would wait for a leadership transfer.
-        foreach (var process in _processes) await process.Kill();
-        foreach (var process in _processes) await process.DisposeAsync();
+        var limit = timeout ?? DefaultTimeout;
+        if (!await Polling.Until(Check, limit, cancel))
+            throw new BenchException($"After {limit.TotalSeconds:0} seconds {otherwise}.");
+
+        async Task<bool> Check()
+        {
+            if (await condition()) return true;
+            CheckAlive();
+            return false;
+        }
+    }
+
+    public virtual async ValueTask DisposeAsync()
+    {
+        // A graceful stop would wait for a leadership transfer, or for the nodes to drain.
+        foreach (var process in Processes) await process.Kill(includeChildren: true);
+        foreach (var process in Processes) await process.DisposeAsync();
         _processes.Clear();
+    }
+
+    /// <summary>Runs the steps that start a cluster, and disposes it if they fail.</summary>
+    protected static async Task<T> Started<T>(T cluster, Func<Task> start) where T : ServerGroup
+    {
+        try
+        {
+            await start();
+            return cluster;
+        }
+        catch
+        {
+            await cluster.DisposeAsync();
+            throw;
+        }
     }
 
     /// <summary>Starts a server.</summary>

@@ -3,66 +3,18 @@ using Dynamo.Testing;
 
 namespace Dynamo.Chaos.Beds;
 
-/// <summary>The network environment of a run: node addresses, fault injection and process placement.</summary>
-internal abstract class Testbed : IDisposable
+/// <summary>The network of a run. This one is 127.0.0.1, which needs no privileges but cannot inject faults.</summary>
+internal class Testbed(int nodes) : NodeHosts(nodes), IDisposable
 {
     /// <summary>A phrase for reports that describes where the nodes run.</summary>
-    public abstract string Description { get; }
+    public virtual string Description => "on 127.0.0.1";
 
     /// <summary>The switch that injects network faults, or null if they are unsupported.</summary>
     public virtual PacketSwitch? Switch => null;
 
-    /// <summary>The address of a node.</summary>
-    public abstract string Host(int node);
-
-    /// <summary>Returns a node's HTTP port.</summary>
-    public abstract int HttpPort(int node);
-
-    /// <summary>Returns a node's Akka.Remote port.</summary>
-    public abstract int RemotePort(int node);
-
-    /// <summary>Returns the port of a node's DynamoDB API.</summary>
-    public virtual int DynamoDbPort(int node) => 8000;
-
-    /// <summary>Creates an HTTP handler that connects from the clients' network.</summary>
-    public virtual SocketsHttpHandler HttpHandler() => new();
-
-    /// <summary>Wraps a command so that it runs in a node's network, or in the clients' if the node is null.</summary>
-    public abstract string[] Command(int? node, params string[] command);
-
-    /// <summary>A node's URL.</summary>
-    public string Url(int node) => $"http://{Host(node)}:{HttpPort(node)}";
-
-    /// <summary>Returns a node's DynamoDB endpoint.</summary>
-    public string DynamoDbUrl(int node) => $"http://{Host(node)}:{DynamoDbPort(node)}";
-
-    /// <summary>Returns the settings that make a node serve <see cref="DynamoDbUrl"/>.</summary>
-    public string[] DynamoDbSettings(int node) => [$"dynamo.dynamodb.port={DynamoDbPort(node)}"];
-
-    /// <summary>A node's name.</summary>
-    public static string NameOf(int node) => $"node{node + 1}";
-
     public virtual void Dispose()
     {
     }
-}
-
-/// <summary>Runs all nodes on 127.0.0.1. It needs no privileges but cannot inject network faults.</summary>
-internal sealed class LoopbackTestbed(int nodes) : Testbed
-{
-    private readonly int[] _ports = FreePorts.Next(3 * nodes);
-
-    public override string Description => "on 127.0.0.1";
-
-    public override string Host(int node) => "127.0.0.1";
-
-    public override int HttpPort(int node) => _ports[node];
-
-    public override int RemotePort(int node) => _ports[nodes + node];
-
-    public override int DynamoDbPort(int node) => _ports[(2 * nodes) + node];
-
-    public override string[] Command(int? node, params string[] command) => command;
 }
 
 /// <summary>Each node in a network namespace of its own, and the clients in one more, joined by a <see cref="PacketSwitch"/>.</summary>
@@ -72,7 +24,7 @@ internal sealed class NamespaceTestbed : Testbed
     private readonly string[] _names;
     private readonly PacketSwitch _switch;
 
-    private NamespaceTestbed(string[] names, PacketSwitch between) => (_names, _switch) = (names, between);
+    private NamespaceTestbed(string[] names, PacketSwitch between) : base(0) => (_names, _switch) = (names, between);
 
     public override string Description => "in network namespaces of their own";
 
@@ -122,6 +74,8 @@ internal sealed class NamespaceTestbed : Testbed
     public override int HttpPort(int node) => 8098;
 
     public override int RemotePort(int node) => 9001;
+
+    public override int DynamoDbPort(int node) => 8000;
 
     public override SocketsHttpHandler HttpHandler() => NamespaceThread.HttpHandler(Clients);
 

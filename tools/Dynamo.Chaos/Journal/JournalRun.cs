@@ -127,13 +127,9 @@ internal sealed class JournalRun(ChaosOptions options, Fleet fleet, string run, 
     private LaunchedProcess Start(string program, params string[] arguments)
     {
         var bed = fleet.Testbed;
-        var contacts = Enumerable.Range(0, fleet.Count).Select(node => $"{bed.Host(node)}:{bed.RemotePort(node)}");
+        var contacts = bed.Contacts(Enumerable.Range(0, fleet.Count));
         var command = bed.Command(
-            null,
-            [
-                "dotnet", options.ClientProgram!, program, $"--run={run}", "--contacts", string.Join(',', contacts),
-                .. arguments,
-            ]);
+            null, ["dotnet", options.ClientProgram!, program, $"--run={run}", "--contacts", contacts, .. arguments]);
         _started.Add(new LaunchedProcess(command, _output.Enqueue));
         return _started[^1];
     }
