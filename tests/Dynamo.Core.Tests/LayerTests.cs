@@ -9,10 +9,11 @@ public class LayerTests() : LayerTest("Dynamo.Core", Layers)
         ["Kernel"],
         ["Ring", "Versioning", "DataTypes", "Indexing", "Encoding"],
         ["Requests", "Messages", "Cluster", "Storage", "Machines"],
-        [
-            "Admission", "AntiEntropy", "Consensus", "Coordination", "Copying", "Failure", "Handoff", "Linking",
-            "Membership", "Peers", "Reaping", "Replication", "Restoring", "Safety", "Watching",
-        ],
+
+        // The protocols. Each is a layer, so that none can depend on another in a cycle.
+        ["Admission"], ["Failure"], ["Replication"], ["Handoff"], ["Consensus"], ["Watching"], ["Membership"],
+        ["Peers"], ["Restoring"], ["AntiEntropy"], ["Reaping"], ["Linking"], ["Safety"], ["Coordination"], ["Copying"],
+
         ["Node", "Compatibility"],
     ];
 

@@ -69,6 +69,11 @@ internal sealed record GroupReport(GroupConfiguration Configuration, GroupRole R
     public bool HasRowsFor(GroupConfiguration next, NodeId node) => Role is GroupRole.Active or GroupRole.Syncing
         && next.PreviousEpoch - Configuration.Epoch is 0 or 1 && next.Sources.Contains(node);
 
+    /// <summary>Returns whether a voter has every value that its group chose before the reported epoch.</summary>
+    /// <remarks>The id matters: a wiped or restored node is not the voter that the configuration names.</remarks>
+    public bool IsHeldBy(Voter voter) =>
+        Role == GroupRole.Active && Configuration.Epoch > 0 && Configuration.Voters.Contains(voter);
+
     public static GroupReport Read(ref WireReader from)
     {
         var (configuration, role) = (GroupConfiguration.Read(ref from), (GroupRole)from.Count((int)GroupRole.Resigned));

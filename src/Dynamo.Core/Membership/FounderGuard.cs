@@ -67,7 +67,7 @@ internal sealed class FounderGuard
     /// <summary>Makes the only initial member wait for the given nodes, if its store is empty.</summary>
     public void Await(IEnumerable<NodeId> nodes, MembershipHistory history, INodeStore store)
     {
-        if (!IsSoleFounder || !history.Commits.IsEmpty || !Membership.IsUnfilled(store)) return;
+        if (!IsSoleFounder || !history.Commits.IsEmpty || !StoreInfo.IsUnfilled(store)) return;
         if (store.Partitions().Count == 0) _awaited.UnionWith(nodes.Where(node => node != _self));
         if (_awaited.Count > 0) State = Phase.AwaitingContacts;
     }

@@ -25,9 +25,6 @@ public sealed partial class Membership
     /// <summary>The name of the metadata entry that holds the active protocol level.</summary>
     public const string LevelCell = "level";
 
-    /// <summary>The name of the metadata entry in which <see cref="StoreFill"/> is recorded.</summary>
-    internal const string UnfilledMetadataName = "unfilled";
-
     private readonly NodeId _self;
     private readonly INodeStore _store;
     private readonly NodeSettings _settings;
@@ -64,7 +61,7 @@ public sealed partial class Membership
         _founder = new FounderGuard(self, History, settings.Contacts, store, writes);
         var storedLevel = store.Cell(LevelCell);
         // After a disk loss, the node may have stored the rings and crashed before it learned the level.
-        var beganEmpty = _fill.IsUnfilled && (_epoch.IsNew || store.Cell(UnfilledMetadataName) is not null);
+        var beganEmpty = _fill.IsUnfilled && (_epoch.IsNew || store.Cell(StoreInfo.RefillCell) is not null);
         _level = new LevelNegotiation(settings, storedLevel, isKnown && !beganEmpty, writes);
         if (store.Cell(VoterIdentity.RestoredAtName) is not null) _level.OnRestore(store);
         State = ComputeState();
@@ -137,9 +134,6 @@ public sealed partial class Membership
 
     /// <summary>Returns whether a write id is in the range reserved for this state machine.</summary>
     internal static bool OwnsWrite(WriteId id) => (id.Value & MembershipWrites.IdBit) != 0;
-
-    /// <summary>Returns true unless the store records that it has been compared with the other owners.</summary>
-    internal static bool IsUnfilled(INodeStore store) => store.Cell(UnfilledMetadataName) is not { Length: 0 };
 
     /// <summary>Returns the store change that records an active level in <see cref="LevelCell"/>.</summary>
     public static StoreChange.PutCell Begun(int level)

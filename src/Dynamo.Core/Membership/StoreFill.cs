@@ -13,7 +13,7 @@ internal sealed class StoreFill(INodeStore store, MembershipWrites writes)
     private readonly RetriedWrite _write = new(writes);
     private bool _storesRaise = StoredRaise(store) is not null;
 
-    public bool IsUnfilled { get; private set; } = Membership.IsUnfilled(store) && StoredRaise(store) is null;
+    public bool IsUnfilled { get; private set; } = StoreInfo.IsUnfilled(store) && StoredRaise(store) is null;
 
     /// <inheritdoc cref="RingState.Raise"/>
     public NValRaise? Raise { get; private set; } = StoredRaise(store);
@@ -22,11 +22,11 @@ internal sealed class StoreFill(INodeStore store, MembershipWrites writes)
 
     /// <summary>Returns the store change that records the state.</summary>
     public static StoreChange.PutCell Change(bool isUnfilled) =>
-        new(Membership.UnfilledMetadataName, isUnfilled ? UnfilledMark : ReadOnlyMemory<byte>.Empty);
+        new(StoreInfo.RefillCell, isUnfilled ? UnfilledMark : ReadOnlyMemory<byte>.Empty);
 
     public void Persist(Effects effects) => _write.Start(
         !IsUnfilled && _storesRaise && Raise is not null
-            ? new StoreChange.PutCell(Membership.UnfilledMetadataName, Raise.Encode())
+            ? new StoreChange.PutCell(StoreInfo.RefillCell, Raise.Encode())
             : Change(IsUnfilled),
         effects);
 
@@ -64,5 +64,5 @@ internal sealed class StoreFill(INodeStore store, MembershipWrites writes)
     }
 
     private static NValRaise? StoredRaise(INodeStore store) =>
-        NValRaise.Decode(store.Cell(Membership.UnfilledMetadataName).GetValueOrDefault().Span);
+        NValRaise.Decode(store.Cell(StoreInfo.RefillCell).GetValueOrDefault().Span);
 }

@@ -51,3 +51,6 @@ internal sealed record RowDamaged(PartitionId Partition, Key? Key) : Message
 
 /// <summary>A node-local notice to the coordinator that the connection to a peer has closed.</summary>
 internal sealed record PeerDisconnected(NodeId Node) : Message;
+
+/// <summary>A replica's report to its own node that writes to keys in watched buckets have completed.</summary>
+internal sealed record RowsChanged(ImmutableArray<Key> Keys) : Message;

@@ -33,11 +33,11 @@ internal static class MessageTable
         Wire(15, IncrementTicket.Read, 0, To.Coordinator, Request),
 
         // Anti-entropy, reaping, dot leases and membership.
-        Wire(20, TreeGet.Read, static m => m.Nodes.IsDefaultOrEmpty && IsSurvey(m.Id)
+        Wire(20, TreeGet.Read, static m => m.Nodes.IsDefaultOrEmpty && SurveyId.Is(m.Id)
             ? new(0, To.Sync)
             : new(0, To.Replica, CrossesLinks, m.Partition)),
         Wire(21, TreeGetReply.Read, static m =>
-            IsSurvey(m.Id) ? new(0, To.Coordinator) : new(0, To.Sync, CrossesLinks)),
+            SurveyId.Is(m.Id) ? new(0, To.Coordinator) : new(0, To.Sync, CrossesLinks)),
         Wire(22, LeafGet.Read, static m => new(0, To.Replica, CrossesLinks, m.Partition)),
         Wire(23, LeafGetReply.Read, static m =>
             new(m.Cursor is null ? 0 : LeafGetReply.CursorLevel, To.Sync, CrossesLinks)),
@@ -111,7 +111,7 @@ internal static class MessageTable
         Wire(114, VoterProbe.Read, 6, To.Consensus),
         Wire(115, VoterProbeReply.Read, 6, To.Consensus),
         Wire(116, GroupSurvey.Read, 6, To.Consensus),
-        Wire(117, GroupSurveyReply.Read, static m => new(6, IsSurvey(m.Id) ? To.Coordinator : To.Consensus)),
+        Wire(117, GroupSurveyReply.Read, static m => new(6, SurveyId.Is(m.Id) ? To.Coordinator : To.Consensus)),
         Wire(118, BallotRequest.Read, BallotRequest.Level, To.Consensus, Request),
         Wire(119, TransactionHeartbeat.Read, TransactionHeartbeat.Level, To.Consensus, Request),
         Wire(120, DurabilityQuery.Read, 6, To.Membership),
@@ -248,8 +248,6 @@ internal static class MessageTable
 
     private static MessageTraits PurposeOf(PutReason reason) =>
         reason is PutReason.Write or PutReason.ReadRepair ? Request : None;
-
-    private static bool IsSurvey(RequestId id) => (id.Value & InFlightSafetySurvey.IdBit) != 0;
 
     private sealed record Row(Type Type, byte Tag, ReadField<Message>? Read, Func<Message, MessageDescriptor> Describe);
 }

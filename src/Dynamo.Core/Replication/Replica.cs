@@ -166,7 +166,7 @@ public sealed class Replica : INodeMachine
             case VersionAsk ask:
                 _writer.OnVersionAsk(from, ask, now, effects);
                 break;
-            case TreeGet get when BucketSurvey.IsQuery(get) && !_writes.AreAllComplete:
+            case TreeGet get when SurveyId.Is(get.Id) && !_writes.AreAllComplete:
                 // The trees include queued writes, which must not count as copies yet.
                 _writes.Enqueue([], new PendingWrite(from, _rows.Trees.GetHashes(get, now)), effects);
                 break;

@@ -29,9 +29,6 @@ internal sealed class BucketSurvey(SafetyAssessment assessment, TimeSpan replica
         _ => replicaTimeout / 2,
     };
 
-    /// <summary>Returns whether a request for hashes comes from a survey.</summary>
-    public static bool IsQuery(TreeGet get) => (get.Id.Value & InFlightSafetySurvey.IdBit) != 0;
-
     public void OnReply(NodeId from, TreeGetReply reply, Instant now, Effects effects)
     {
         if (_awaited > 0 && _running.GetValueOrDefault(reply.Id)?.Add(from, reply) == true && --_awaited == 0)
@@ -98,6 +95,6 @@ internal sealed class BucketSurvey(SafetyAssessment assessment, TimeSpan replica
 
         // A query for no hashes requests an exchange. Releases up to 0.8.0 just respond to it.
         foreach (var owner in comparison.Differing)
-            effects.Send(owner, comparison.Query(new RequestId(InFlightSafetySurvey.IdBit)) with { Nodes = [] });
+            effects.Send(owner, comparison.Query(new RequestId(SurveyId.Bit)) with { Nodes = [] });
     }
 }

@@ -8,11 +8,6 @@ namespace Dynamo.Core;
 /// </remarks>
 internal static class NodeData
 {
-    /// <summary>Returns whether a voter has every value that its group chose before the reported epoch.</summary>
-    /// <remarks>The id matters: a wiped or restored node is not the voter that the configuration names.</remarks>
-    public static bool HoldsGroup(GroupReport report, Voter voter) =>
-        report is { Role: GroupRole.Active, Configuration.Epoch: > 0 } && report.Configuration.Voters.Contains(voter);
-
     /// <summary>Returns whether a node has learned the membership, and thus which groups exist.</summary>
     /// <remarks>A wiped node receives the types' properties and their commits in separate messages.</remarks>
     public static bool KnowsCluster(ClusterView view) => view is { KnowsLevel: true, Rings: not { IsAsking: true } }
@@ -29,7 +24,7 @@ internal static class NodeData
         {
             return view.ConsistentTypes.Values.Any(type => OwnedPartitions(ring, type, view.Self, view.FormatLevel)
                 .Any(partition => StateOf(store.Cell, type, partition) is not { } state
-                    || !HoldsGroup(state.Report, new Voter(view.Self, view.VoterId))));
+                    || !state.Report.IsHeldBy(new Voter(view.Self, view.VoterId))));
         }
         catch (StoreFailedException)
         {
@@ -52,7 +47,7 @@ internal static class NodeData
         return settled.ConsistentTypes.Values.Any(type => OwnedPartitions(settled.Ring, type, mark.Node, level)
             .Intersect(OwnedPartitions(history.Current.Ring, type, mark.Node, level))
             .Any(partition => StateOf(cell, type, partition) is not { } state
-                || !HoldsGroup(state.Report, new Voter(mark.Node, state.VoterId))));
+                || !state.Report.IsHeldBy(new Voter(mark.Node, state.VoterId))));
     }
 
     private static IEnumerable<PartitionId> OwnedPartitions(Ring ring, ConsistentType type, NodeId node, int level) =>

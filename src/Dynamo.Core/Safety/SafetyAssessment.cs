@@ -9,7 +9,7 @@ namespace Dynamo.Core;
 /// <param name="isPreview">Whether members have been left out to preview their removal.</param>
 internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> members, bool isPreview)
 {
-    private const string Wait = "Wait before you stop another node: 'dynamo wait safe-to-stop'.";
+    private const string Wait = SafetyProblem.Wait;
 
     private const string PartialCaution =
         "Hot keys prevented a full comparison, so run 'dynamo repair' before you replace a disk.";
@@ -142,10 +142,6 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
     public static SafetyReport OfOutsider(ClusterView view) =>
         new([view.Self], [Unverified(view)], [view.Self]) { Outsider = view.Self };
 
-    /// <summary>Returns the problem of a voter that may have missed writes.</summary>
-    public static SafetyProblem CatchingUp(NodeId node, string extent) =>
-        new(Kind.CatchingUp, $"{node} is catching up on any missed writes {extent}.", Wait) { Node = node };
-
     private static SafetyProblem Unverified(ClusterView view) => new(
         Kind.Unverified,
         view.Rings?.NotServingError?.Message ?? $"{view.Self} has not learned the current membership yet.",
@@ -254,7 +250,7 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
         var partitions = $"{count} of {_ring.PartitionCount} partitions";
         var data = TableType.Phrase(type);
         if (kind == Kind.CatchingUp)
-            return CatchingUp(node, $"in {partitions} of the {data}") with { Type = type, Partitions = count };
+            return SafetyProblem.OfLag(node, $"in {partitions} of the {data}") with { Type = type, Partitions = count };
         var (message, remedy) = kind switch
         {
             Kind.MajorityLost => (

@@ -11,7 +11,7 @@ namespace Dynamo.Core;
 public sealed record StoreInfo(string? Id, bool IsRefilling)
 {
     /// <summary>The name of the metadata entry that holds the refill state.</summary>
-    public const string RefillCell = Membership.UnfilledMetadataName;
+    public const string RefillCell = "unfilled";
 
     /// <summary>The metadata entry that holds the id, followed by the number of the node's latest start.</summary>
     internal const string IdCell = "identity";
@@ -36,6 +36,9 @@ public sealed record StoreInfo(string? Id, bool IsRefilling)
             RolledBackAt = rollback.Failed ? null : rolledBackAt,
         };
     }
+
+    /// <summary>Returns true unless the store records that it has been compared with the other owners.</summary>
+    internal static bool IsUnfilled(INodeStore store) => store.Cell(RefillCell) is not { Length: 0 };
 
     /// <summary>Returns the change that records <see cref="RolledBackAt"/>.</summary>
     internal static StoreChange.PutCell RecordRollback(Instant at)

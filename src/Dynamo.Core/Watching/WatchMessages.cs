@@ -2,9 +2,6 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>A replica's report to its own node that writes to keys in watched buckets have completed.</summary>
-internal sealed record RowsChanged(ImmutableArray<Key> Keys) : Message;
-
 /// <summary>A request for the entries of a node's change log.</summary>
 /// <remarks>It has no id: a response is valid for every reader at the position that it echoes.</remarks>
 /// <param name="Bucket">The bucket.</param>

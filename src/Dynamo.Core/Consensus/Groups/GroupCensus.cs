@@ -59,7 +59,7 @@ internal sealed class GroupCensus
     /// <summary>Returns whether a node is an active voter of the latest configuration.</summary>
     public bool IsHeldBy(NodeId node) => _replies.GetValueOrDefault(node) is { } reply
         && reply.Reports[_offset].Configuration.Equals(Latest)
-        && NodeData.HoldsGroup(reply.Reports[_offset], new Voter(node, reply.VoterId));
+        && reply.Reports[_offset].IsHeldBy(new Voter(node, reply.VoterId));
 
     // Returns null for a voter whose store is gone. One that has not learned the epoch yet will sync.
     private GroupRole? RoleOf(Voter voter)

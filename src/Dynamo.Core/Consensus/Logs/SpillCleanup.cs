@@ -13,22 +13,6 @@ internal sealed class SpillCleanup(ConsensusNode node, Func<IEnumerable<string>>
     /// <summary>The spill rows that this voter is known to have.</summary>
     public IEnumerable<Key> Keys => _known;
 
-    /// <summary>Deletes a row if its key has nothing pending up to its last version.</summary>
-    /// <remarks>It is not enough that no stub covers the row, because that stub may still arrive.</remarks>
-    public static void Check(InFlightCalls request, Key key) =>
-        request.CallToCleanUp(key, ConsistentOperation.Read, read =>
-        {
-            if (SpillRow.Of(read.Record) is not { } row) return;
-            request.CallToCleanUp(row.Item, ConsistentOperation.Read, item =>
-            {
-                if (item.Failure is null && !item.Record.Changes.HasUpTo(row.Log, row.LastVersion))
-                    Delete(request, key);
-            });
-        });
-
-    public static void Delete(InFlightCalls request, Key row) =>
-        request.CallToCleanUp(row, new ConsistentOperation(OperationKind.Swap), static _ => { });
-
     /// <summary>Notes a spill row that was written or removed.</summary>
     public void Track(Key row, bool exists)
     {

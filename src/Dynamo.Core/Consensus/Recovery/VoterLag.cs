@@ -13,13 +13,13 @@ internal sealed class VoterLag(ConsensusNode node) : ConsensusTask(node)
     /// <summary>Returns the reports for a survey. One for an operator also starts the work that is owed.</summary>
     public IEnumerable<GroupReport> Respond(GroupSurvey survey, IReadOnlyList<ConsensusGroup> groups)
     {
-        if (InFlightSafetySurvey.AsksForLag(survey.Id))
+        if (SurveyId.AsksForLag(survey.Id))
         {
             return groups.Select(group =>
                 IsBehind(group) ? group.SurveyReport with { Role = GroupRole.Syncing } : group.SurveyReport);
         }
 
-        if ((survey.Id.Value & InFlightSafetySurvey.IdBit) != 0)
+        if (SurveyId.Is(survey.Id))
         {
             ShedVotes.CatchUp();
             Node.Journal.Remind();
@@ -36,7 +36,7 @@ internal sealed class VoterLag(ConsensusNode node) : ConsensusTask(node)
         if (count > 0) WakeAfter(Node.Settings.ReplicaTimeout * 2);
         if (count == _reported) return;
         _reported = count;
-        var problem = SafetyAssessment.CatchingUp(Node.Self, $"in {count} consensus groups");
+        var problem = SafetyProblem.OfLag(Node.Self, $"in {count} consensus groups");
         Node.Effects.Observe(new Observation.HealthReported("catch_up", count == 0 ? [] : [problem.ToFinding()]));
     }
 

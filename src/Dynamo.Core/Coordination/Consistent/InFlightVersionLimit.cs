@@ -86,7 +86,7 @@ internal sealed class InFlightVersionLimit(CoordinatingNode node, RequestOrigin 
     private void StartPage(Instant now, Effects effects)
     {
         _replies.Clear();
-        _surveyId = new RequestId(ListCoordinator.SubqueryIdOf(Origin.Id, ++_surveys).Value | InFlightSafetySurvey.IdBit);
+        _surveyId = new RequestId(ListCoordinator.SubqueryIdOf(Origin.Id, ++_surveys).Value | SurveyId.Bit);
         Send(now, effects);
     }
 

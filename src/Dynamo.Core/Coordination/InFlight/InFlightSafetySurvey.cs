@@ -13,12 +13,6 @@ namespace Dynamo.Core;
 internal sealed class InFlightSafetySurvey(CoordinatingNode node, RequestOrigin origin, SafetyRequest request)
     : InFlightRequest(node, origin, "safety", timeout: null)
 {
-    /// <summary>The id bit that routes the response to a query for groups or hashes to the coordinator.</summary>
-    public const ulong IdBit = 1UL << 62;
-
-    // With this bit too, a voter that is behind reports itself as syncing. Releases up to 0.8.0 ignore it.
-    private const ulong LagBits = IdBit | (1UL << 61);
-
     // The number of replica timeouts after which a member counts as unresponsive. Each of them repeats the request.
     private const int MaxAttempts = 8;
 
@@ -44,9 +38,6 @@ internal sealed class InFlightSafetySurvey(CoordinatingNode node, RequestOrigin 
     protected override Instant NextDeadline => Instant.Min(_retryAt, RequestDeadline);
 
     private int PageLength => Math.Min(GroupSurvey.PageSize, Node.View!.Ring.PartitionCount - _pages.Peek().First);
-
-    /// <summary>Returns whether a <see cref="GroupSurvey"/> asks which voters have caught up.</summary>
-    public static bool AsksForLag(RequestId id) => (id.Value & LagBits) == LagBits;
 
     public override void Start(Instant now, Effects effects)
     {
@@ -108,7 +99,7 @@ internal sealed class InFlightSafetySurvey(CoordinatingNode node, RequestOrigin 
     {
         _buckets ??= new BucketSurvey(
             _assessment, Node.Settings.ReplicaTimeout,
-            () => new RequestId(ListCoordinator.SubqueryIdOf(Origin.Id, ++_queryCount).Value | IdBit));
+            () => new RequestId(ListCoordinator.SubqueryIdOf(Origin.Id, ++_queryCount).Value | SurveyId.Bit));
         if (now >= RequestDeadline) _buckets.Abandon(effects);
         else _buckets.Advance(now, effects);
         _retryAt = _buckets.Deadline;
@@ -129,7 +120,7 @@ internal sealed class InFlightSafetySurvey(CoordinatingNode node, RequestOrigin 
         else
         {
             var (type, first) = _pages.Peek();
-            _queryId = new RequestId(_queryId.Value | (phase == Phase.Lag ? LagBits : IdBit));
+            _queryId = new RequestId(_queryId.Value | (phase == Phase.Lag ? SurveyId.LagBits : SurveyId.Bit));
             _query = new GroupSurvey(_queryId, new GroupId(type.Name, new PartitionId(first)));
         }
 

@@ -304,7 +304,7 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
             Node.Publishers.Resume(publisher);
             if (result.Failure is not null || !_spilled.TryGetValue(key, out var reader)) return;
             foreach (var row in reader.Rows)
-                if (row.LastVersion <= version) SpillCleanup.Delete(this, row.Key);
+                if (row.LastVersion <= version) SpillRemoval.Delete(this, row.Key);
         });
     }
 

@@ -18,7 +18,7 @@ internal sealed class InFlightRecovery(CoordinatingNode node, RequestOrigin orig
     // Recovering a transaction runs a round on the row's key, which also updates a voter that has missed the last one.
     protected override void Begin()
     {
-        if (SpillRow.Is(row.Key)) SpillCleanup.Check(this, row.Key);
+        if (SpillRow.Is(row.Key)) SpillRemoval.Check(this, row.Key);
         else if (row.Intent is not { } intent) CallToCleanUp(row.Key, ConsistentOperation.ReadVersion, FinishIfIdle);
         else if (intent.RecordKey is null) Resolve(intent, IntentState.Obsolete);
         else CallToCleanUp(intent.RecordKey, ConsistentOperation.Read, record => OnRecord(intent, record));

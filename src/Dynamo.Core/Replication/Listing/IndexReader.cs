@@ -14,7 +14,7 @@ internal static class IndexReader
     {
         try
         {
-            var isRefilling = Membership.IsUnfilled(store);
+            var isRefilling = StoreInfo.IsUnfilled(store);
             var unindexedKeys = IndexField.IsBuiltIn(page.Range.Field) ? 0 : store.KeysToIndex;
             var reply = unindexedKeys > 0 ? new IndexPageReply(page.Id, [], null, unindexedKeys, Failed: false) : Read(store, page);
             return reply with { IsUnfilled = isRefilling };

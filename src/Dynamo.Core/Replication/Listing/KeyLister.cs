@@ -19,7 +19,7 @@ public static class KeyLister
         try
         {
             var reply = HintSurvey.IsSurvey(page) ? HintSurvey.Respond(store, page) : Read(store, page, limit);
-            return Membership.IsUnfilled(store) ? reply with { IsUnfilled = true } : reply;
+            return StoreInfo.IsUnfilled(store) ? reply with { IsUnfilled = true } : reply;
         }
         catch (StoreFailedException)
         {

@@ -228,7 +228,7 @@ public sealed partial class ReplicaTrees(
             _state = State.Building;
         }
 
-        var trees = _state != State.Building ? _trees : BucketSurvey.IsQuery(get) ? _retired : null;
+        var trees = _state != State.Building ? _trees : SurveyId.Is(get.Id) ? _retired : null;
         if (trees is null) return new TreeGetReply(get.Id, TreeStatus.Building, []);
         var hashes = ImmutableArray.CreateBuilder<ulong>(get.Nodes.Length * MerkleTree.FanOut);
         var n = get.NVal % LinkedOffset;
