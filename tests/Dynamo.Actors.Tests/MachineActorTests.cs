@@ -64,6 +64,23 @@ public sealed class MachineActorTests : NodeTestKit
         Assert.Equal((Node2, reply.Record), (sent.To, Assert.IsType<ReplicaGetReply>(sent.Message).Record));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_step_that_violates_an_invariant_neither_stores_nor_acknowledges_its_write(bool sharesBuffers)
+    {
+        var machine = new FaultyReplica();
+        var replica = Sys.ActorOf(Props.Create(() => new MachineActor(Wiring, machine, sharesBuffers)));
+        var put = new ReplicaPut(new RequestId(1), default, TestKey, Core.Record.Empty, default, PutReason.Write);
+
+        replica.Tell(new FromNode(Node2, put));
+        replica.Tell(new FromNode(Node2, new Ping(1)));
+
+        Assert.IsType<Pong>(Assert.Single(Probe(Wiring.Actors.Peers).ExpectMsg<ToNodes>().Messages).Message);
+        Assert.Null(Wiring.Store.Cell(FaultyReplica.Cell));
+        Assert.NotNull(machine.Violation);
+    }
+
     [Fact]
     public void A_restarted_replica_ignores_write_completions_of_its_previous_instance()
     {
@@ -167,6 +184,37 @@ public sealed class MachineActorTests : NodeTestKit
         Assert.True(ClientCodec.TryRead(
             ExpectMsg<ClientReplies>().Bytes.Span, out List<(ulong Correlation, Outcome Outcome)> outcomes, out _, out var error), error);
         return outcomes;
+    }
+
+    private sealed class FaultyReplica : INodeMachine
+    {
+        public const string Cell = "faulty";
+
+        public InvariantException? Violation { get; private set; }
+
+        public Instant Deadline => Instant.Never;
+
+        public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
+        {
+            if (message is ReplicaPut put)
+            {
+                effects.Write(new WriteId(1), [new StoreChange.PutCell(Cell, new byte[] { 1 })]);
+                effects.Send(from, new ReplicaPutReply(put.Id, Durable: true, WriteRefusal.None, default));
+            }
+
+            Invariant.Holds(message is Ping, "Only pings are handled correctly.");
+            effects.Send(from, new Pong(1));
+        }
+
+        public void OnInvariantViolated(InvariantException violation) => Violation = violation;
+
+        public void OnView(ClusterView view, Instant now, Effects effects)
+        {
+        }
+
+        public void OnTime(Instant now, Effects effects)
+        {
+        }
     }
 
     private sealed class SameRequest : IEqualityComparer<ClientRequest>

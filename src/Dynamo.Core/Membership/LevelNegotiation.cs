@@ -109,6 +109,7 @@ internal sealed class LevelNegotiation
     /// <summary>Writes a level, which becomes active once it is durable.</summary>
     public void Store(int level, Effects effects)
     {
+        Invariant.Holds(level >= _durable, "A stored level is never replaced by a lower one.");
         if (_pendingWrite.Level < level) _pendingWrite = (_writes.Write(Membership.Begun(level), effects), level);
     }
 
@@ -163,6 +164,9 @@ internal sealed class LevelNegotiation
             var common = levels.Aggregate(OfferedLevel, static (min, peer) => Math.Min(min, peer.Level));
             var isNewCluster = _durable == 0 && _announcements.Values.All(static peer => peer.Announcement.Active == 0);
             if (!_finalizesAutomatically && !isNewCluster) common = Math.Min(common, FormatLevel.LastAutomatic);
+            Invariant.Holds(
+                common <= FormatLevel.LastAutomatic || _finalizesAutomatically || _durable == 0,
+                "An existing cluster activates a later level only by finalization.");
             if (common > _durable && state.TakesPart) Activate(common, effects);
             blocking = [.. levels.Where(peer => peer.Level <= _durable).Select(static peer => peer.Node)];
         }

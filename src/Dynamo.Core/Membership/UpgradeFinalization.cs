@@ -47,6 +47,7 @@ internal sealed class UpgradeFinalization(
         };
         if (outcome is not null)
         {
+            Invariant.Holds(outcome is not Finalized || rings.FormatLevel >= level, "A finalized level is durable.");
             effects.Reply(request, outcome);
             return true;
         }
@@ -57,8 +58,11 @@ internal sealed class UpgradeFinalization(
         return false;
     }
 
-    private static NotReady Failure(string cause, ErrorCode code = ErrorCode.Unavailable) =>
-        new($"{cause} This request has changed nothing.") { Code = code };
+    private NotReady Failure(string cause, ErrorCode code = ErrorCode.Unavailable)
+    {
+        Invariant.Holds(_phase == Phase.Checking, "A request that reports no change has stored nothing.");
+        return new($"{cause} This request has changed nothing.") { Code = code };
+    }
 
     private NotReady? Reject(RingState rings)
     {
@@ -85,6 +89,9 @@ internal sealed class UpgradeFinalization(
         }
 
         if (missing.Count > 0) return null;
+        Invariant.Holds(
+            level <= settings.FormatLevel && Members.All(node => _announcements[node].Levels.Supported >= level),
+            "A level is finalized only if every member supports it.");
         membership.StoreLevel(level, effects);
         _phase = Phase.Storing;
         return null;

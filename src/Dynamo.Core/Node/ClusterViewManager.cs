@@ -372,6 +372,10 @@ internal sealed class ClusterViewManager : INodeMachine
             && view.Clock == _clocks.Verdict && view.Ways == _clocks.Ways && view.VoterId == Membership.VoterId) return;
         _revision = _detector.Revision;
         var rings = Rings;
+        Invariant.Holds(rings.FormatLevel <= rings.SpokenLevel, "Stored data uses only a level that is active.");
+        Invariant.Holds(
+            View is null || (rings.FormatLevel >= View.FormatLevel && rings.SpokenLevel >= View.SpokenLevel),
+            "The activation of a level is permanent.");
         View = new ClusterView(_self, rings.Ring, _detector.IsReachable, buckets, rings)
         {
             VoterId = Membership.VoterId,

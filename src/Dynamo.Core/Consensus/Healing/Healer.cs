@@ -137,6 +137,7 @@ internal sealed class Healer(NodeId self, INodeStore store, NodeSettings setting
     private void EndSurvey(Instant now, Effects effects)
     {
         if (_survey is not var (id, reports)) return;
+        Invariant.Holds(reports.Values.All(report => report.Registers.Id == id), "A survey uses only its own reports.");
         _survey = null;
         reports[self] = CreateReport(id);
         var survey = new HealingSurvey(_view, settings, Out, new SurveyEvidence(reports, _held))
@@ -191,6 +192,7 @@ internal sealed class Healer(NodeId self, INodeStore store, NodeSettings setting
 
     private void Broadcast(RequestId id, Effects effects)
     {
+        Invariant.Holds(_view.FormatLevel >= OutSet.Level, "Healing is silent below its protocol level.");
         foreach (var peer in ReachablePeers) effects.Send(peer, _registers.ToMessage(id));
     }
 

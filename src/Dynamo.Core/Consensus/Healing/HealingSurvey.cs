@@ -183,6 +183,7 @@ internal sealed class HealingSurvey(ClusterView view, NodeSettings settings, Out
         List<NodeId> after = [.. next.Members.Select(static member => member.Node)];
         List<NodeId> added = [.. after.Except(before)];
         Invariant.Holds(added.Count <= 1, "Members go out one at a time.");
+        Invariant.Holds(added.Count == 0 || !IsPaused, "No member goes out during a pause.");
         Invariant.Holds(added.TrueForAll(node => !view.IsFit(node) && next.IsOut(node)), "A fit member stays in.");
         Invariant.Holds(after.SequenceEqual([.. before.Intersect(after), .. added]), "Members keep their order.");
         Invariant.Holds(

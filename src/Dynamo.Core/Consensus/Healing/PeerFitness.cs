@@ -41,6 +41,9 @@ internal sealed class PeerFitness(NodeSettings settings)
 
     public void OnTime(TimeSpan step)
     {
+        Invariant.Holds(CanVote || _spell == TimeSpan.Zero, "An interruption ends the spell of fitness.");
+        Invariant.Holds(
+            _state != State.Steady || (CanVote && _unfitTime == TimeSpan.Zero), "A steady peer has no unfit time.");
         if (CanVote) _spell += step;
         else _unfitTime += step;
     }
