@@ -43,7 +43,7 @@ public sealed partial class LinkTests
         "docs/stats.md",
     ];
 
-    private static readonly string[] Sections = ["docs/guide", "docs/operations", "docs/reference", "docs/design"];
+    private static readonly string[] Sections = ["docs/guide", "docs/operations", "docs/reference"];
 
     private static readonly string[] Shipped = ["src", "config"];
 
@@ -68,6 +68,15 @@ public sealed partial class LinkTests
         var pages = Sections.SelectMany(section => _repository.Files(section, "*.md")).Concat(topLevel);
         var listed = _repository.Targets("docs/README.md").Append("docs/README.md");
         AssertNone(pages.Except(listed).Select(static page => $"docs/README.md does not list {page}"));
+    }
+
+    [Fact]
+    public void Only_the_index_for_contributors_lists_the_design_pages()
+    {
+        const string Index = "docs/design/README.md";
+        var pages = _repository.Files("docs/design", "*.md").ToList();
+        AssertNone(pages.Except(_repository.Targets(Index).Append(Index)).Select(static p => $"{Index} lacks {p}"));
+        Assert.Equal([Index], _repository.Targets("docs/README.md").Intersect(pages));
     }
 
     [Fact]

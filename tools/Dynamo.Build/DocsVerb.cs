@@ -12,17 +12,18 @@ internal static partial class DocsVerb
     {
         Steps.Sdk("build", "Packages.slnf", "-c", Repository.Configuration);
         Directory.Delete(Repository.Artifacts("docs"), recursive: true);
-        var contents = ContentsOf(File.ReadLines(Repository.At("docs/README.md")));
-        File.WriteAllText(Path.Combine(Repository.Artifacts("docs/manual"), "toc.md"), contents);
+        WriteNavigation("docs", "# [Overview](README.md)\n# [Tutorial](tutorial.md)\n");
+        WriteNavigation("docs/design", "# [Overview](README.md)\n");
         Steps.Tool("docfx", "metadata", "docfx.json");
         Steps.Sdk("tool", "run", "docfx", "build", "docfx.json", "--warningsAsErrors");
         return Repository.At("artifacts/docs/site");
     });
 
-    // The navigation has the sections and pages of the index, each page where it first appears under a heading.
-    private static string ContentsOf(IEnumerable<string> index)
+    // The navigation has the sections and pages of a directory's index, each where it first appears under a heading.
+    private static void WriteNavigation(string directory, string firstEntries)
     {
-        var contents = new StringBuilder("# [Overview](README.md)\n# [Tutorial](tutorial.md)\n");
+        var index = File.ReadLines(Repository.At($"{directory}/README.md"));
+        var contents = new StringBuilder(firstEntries);
         HashSet<string> listed = [];
         foreach (var line in index.SkipWhile(static line => !IsHeading(line)))
         {
@@ -31,7 +32,9 @@ internal static partial class DocsVerb
                 contents.Append("## ").Append(link.Value).Append('\n');
         }
 
-        return contents.Replace("](", "](../../../docs/").ToString();
+        var target = Repository.Artifacts($"docs/navigation/{directory}");
+        var source = Path.GetRelativePath(target, Repository.At(directory)).Replace('\\', '/');
+        File.WriteAllText(Path.Combine(target, "toc.md"), contents.Replace("](", $"]({source}/").ToString());
 
         static bool IsHeading(string line) => line.StartsWith("## ", StringComparison.Ordinal);
     }
