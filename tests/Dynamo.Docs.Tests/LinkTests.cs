@@ -39,6 +39,7 @@ public sealed partial class LinkTests
         "docs/links.md",
         "docs/logs.md",
         "docs/metrics.md",
+        "docs/operations/running.md#kubernetes",
         "docs/security.md",
         "docs/stats.md",
     ];
