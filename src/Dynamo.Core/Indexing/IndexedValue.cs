@@ -20,20 +20,22 @@ internal static class IndexedValue
     public static ReadOnlySpan<byte> ContentTypeUtf8 => "application/x.dynamo-terms"u8;
 
     /// <summary>Returns a value with terms, each of up to <see cref="FindRequest.MaxTermBytes"/> bytes.</summary>
-    /// <remarks>The payload may be given in two parts, which saves the caller a copy.</remarks>
-    public static Value Create(List<byte[]> terms, ReadOnlySpan<byte> payload, ReadOnlySpan<byte> rest = default)
+    public static Value Create(List<byte[]> terms, ReadOnlySpan<byte> payload)
+    {
+        var body = new WireWriter(payload.Length + terms.Sum(static term => term.Length + 2) + 16);
+        WriteHead(body, terms);
+        body.Raw(payload);
+        return new Value { ContentType = ContentType, Body = body.WrittenMemory };
+    }
+
+    /// <summary>Writes the part of a body that precedes the payload.</summary>
+    public static void WriteHead(WireWriter to, List<byte[]> terms)
     {
         Invariant.Holds(
             terms.Count <= MaxTerms && terms.TrueForAll(static term => term.Length <= FindRequest.MaxTermBytes),
             "The terms of a value are within the limits.");
-        var capacity = payload.Length + rest.Length + 16;
-        foreach (var term in terms) capacity += term.Length + 2;
-        var body = new WireWriter(capacity);
-        body.Count(terms.Count);
-        foreach (var term in terms) body.Bytes(term);
-        body.Raw(payload);
-        body.Raw(rest);
-        return new Value { ContentType = ContentType, Body = body.WrittenMemory };
+        to.Count(terms.Count);
+        foreach (var term in terms) to.Bytes(term);
     }
 
     /// <summary>Returns the part of a value's body that follows its terms.</summary>

@@ -42,8 +42,14 @@ internal sealed class TableAdmission(
     public TimeSpan Now => time.GetElapsedTime(_startedAt);
 
     /// <summary>Returns the part of a write's latency that distant nodes explain.</summary>
-    public static TimeSpan DistanceOf(INodePort node) =>
-        node.View() is { Ways.IsEmpty: false } view ? view.Ways.Keys.Max(view.WayTo) * RoundTrips : TimeSpan.Zero;
+    public static TimeSpan DistanceOf(INodePort node)
+    {
+        var farthest = TimeSpan.Zero;
+        if (node.View() is not { Ways.IsEmpty: false } view) return farthest;
+        foreach (var (_, distance) in view.Ways)
+            if (distance > farthest) farthest = distance;
+        return farthest * RoundTrips;
+    }
 
     /// <summary>Returns the error for a call that was not admitted.</summary>
     public static ApiException Rejection(string table) => ApiException.Throttling(

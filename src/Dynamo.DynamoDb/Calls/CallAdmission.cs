@@ -6,8 +6,8 @@ internal sealed class CallAdmission(TableAdmission admission, ItemSizes sizes, C
     // These make up 1 MB if the items are small, and allow for an index's parallel reads if they are large.
     private const int ItemsOfPage = 16;
 
-    private readonly List<Ticket> _tickets = new(1);
-    private List<ItemBudget.Reservation>? _reserved;
+    private Ticket[] _tickets = [];
+    private ItemBudget.Reservation[] _reserved = [];
     private bool _hasWaitedForMemory;
 
     /// <summary>The hook of faults that a test has injected, or null.</summary>
@@ -49,7 +49,7 @@ internal sealed class CallAdmission(TableAdmission admission, ItemSizes sizes, C
         // All calls enter in the same order, so that no two wait for each other.
         foreach (var (table, cost) in costs.OrderBy(static entry => entry.Key, StringComparer.Ordinal))
         {
-            if (await admission.Enter(table, cost).ConfigureAwait(false) is { } ticket) _tickets.Add(ticket);
+            if (await admission.Enter(table, cost).ConfigureAwait(false) is { } ticket) _tickets = [.. _tickets, ticket];
             else rejections[table] = TableAdmission.Rejection(table);
         }
 
@@ -77,7 +77,7 @@ internal sealed class CallAdmission(TableAdmission admission, ItemSizes sizes, C
     /// <summary>Releases the call's turns once its operation has ended, and returns its result.</summary>
     public Task Leave(Task operation)
     {
-        _reserved?.ForEach(admission.ItemBytes.Release);
+        foreach (var reservation in _reserved) admission.ItemBytes.Release(reservation);
         foreach (var ticket in _tickets) admission.Leave(ticket, operation.IsCompletedSuccessfully);
 
         // The wait has used up a part of the call's time, so the timeout does not show that any node has failed.
@@ -92,7 +92,7 @@ internal sealed class CallAdmission(TableAdmission admission, ItemSizes sizes, C
     private ValueTask Add(TableDefinition table, int items, Ticket? ticket)
     {
         if (ticket is null) return ValueTask.FromException(TableAdmission.Rejection(table.Name));
-        _tickets.Add(ticket);
+        _tickets = [.. _tickets, ticket];
         var isBulky = items > 1 && sizes.HasLargeItems(table.Bucket);
         return Reserve(new(table.Name, items * sizes.Estimate(table.Bucket), isBulky));
     }
@@ -103,7 +103,7 @@ internal sealed class CallAdmission(TableAdmission admission, ItemSizes sizes, C
         var reserving = admission.Reserve(call);
         _hasWaitedForMemory |= !reserving.IsCompleted;
         if (!await reserving.ConfigureAwait(false)) throw ByteBudget.Rejection();
-        (_reserved ??= new(1)).Add(call);
+        _reserved = [.. _reserved, call];
         if (!_hasWaitedForMemory) return;
 
         // The wait is no measure of the cluster's load, so it must not lower the cost limit.

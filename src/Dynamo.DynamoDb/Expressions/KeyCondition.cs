@@ -21,32 +21,38 @@ internal sealed class KeyCondition
     /// Every partition attribute needs an equality. The conditions on sort attributes must cover a prefix of them, and
     /// all but the last must be equalities.
     /// </remarks>
-    public KeySelection Resolve(IReadOnlyList<KeyAttribute> partition, IReadOnlyList<KeyAttribute> sort)
+    public KeySelection Resolve(ImmutableArray<KeyAttribute> partition, ImmutableArray<KeyAttribute> sort)
     {
-        if (_predicates.Count > 2 && partition.Count == 1 && sort.Count <= 1) throw WrongCount();
-        if (sort.Count > 1) CheckSortPrefix(sort);
-        var count = Math.Max(_predicates.Count, partition.Count);
-        var used = partition.Concat(sort).Take(count).Select(PredicateOn).ToImmutableArray();
-        var equalities = Math.Max(used.Length - 1, partition.Count);
-        if (used.Length < count || used.Take(equalities).Any(static p => p.Kind != PredicateKind.Equal))
+        if (_predicates.Count > 2 && partition.Length == 1 && sort.Length <= 1) throw WrongCount();
+        if (sort.Length > 1) CheckSortPrefix(sort);
+        var count = Math.Max(_predicates.Count, partition.Length);
+        var used = new KeyPredicate[Math.Min(count, partition.Length + sort.Length)];
+        for (var i = 0; i < used.Length; i++)
+            used[i] = PredicateOn(i < partition.Length ? partition[i] : sort[i - partition.Length]);
+        var equalities = Math.Max(used.Length - 1, partition.Length);
+        if (used.Length < count || Array.FindIndex(used, 0, equalities, static p => p.Kind != PredicateKind.Equal) >= 0)
             throw ApiException.Validation("Query key condition not supported");
 
         // The missing space is DynamoDB's.
-        if (LongestKey(used[..partition.Count]) > SortedBucket.MaxPartitionKeyBytes)
+        if (LongestKey(used.AsSpan(..partition.Length)) > SortedBucket.MaxPartitionKeyBytes)
             throw ApiException.InvalidParameter("Size of hashkey has exceeded the maximum size limit of2048 bytes");
-        if (LongestKey(used[partition.Count..]) > SortedBucket.MaxSortKeyBytes)
+        if (LongestKey(used.AsSpan(partition.Length..)) > SortedBucket.MaxSortKeyBytes)
         {
             throw ApiException.InvalidParameter(
                 "Aggregated size of all range keys has exceeded the size limit of 1024 bytes");
         }
 
-        return new KeySelection(used, partition.Count);
+        return new KeySelection([.. used], partition.Length);
     }
 
     public static ApiException WrongCount() => ApiException.Validation("Conditions can be of length 1 or 2 only");
 
-    private static int LongestKey(ImmutableArray<KeyPredicate> predicates) =>
-        predicates.Sum(static predicate => predicate.Values.Max(static value => value.Size));
+    private static int LongestKey(ReadOnlySpan<KeyPredicate> predicates)
+    {
+        var size = 0;
+        foreach (var (_, _, values) in predicates) size += Math.Max(values[0].Size, values[^1].Size);
+        return size;
+    }
 
     private static KeyPredicate Normalize(Predicate predicate)
     {
@@ -69,7 +75,7 @@ internal sealed class KeyCondition
         return new KeyPredicate(
             path.Attribute,
             isReversed ? Mirror(predicate.Kind) : predicate.Kind,
-            [.. operands.OfType<Constant>().Select(static constant => constant.Value)]);
+            ImmutableArray.CreateRange(operands.Remove(path), static operand => ((Constant)operand).Value));
     }
 
     /// <summary>Returns the comparison that has the same result with its operands swapped.</summary>
@@ -105,9 +111,9 @@ internal sealed class KeyCondition
         }
     }
 
-    private void CheckSortPrefix(IReadOnlyList<KeyAttribute> sort)
+    private void CheckSortPrefix(ImmutableArray<KeyAttribute> sort)
     {
-        var last = sort.Count - 1;
+        var last = sort.Length - 1;
         while (last > 0 && !_predicates.ContainsKey(sort[last].Name)) last--;
         var open = sort.Take(last).Select(static key => key.Name)
             .Where(name => _predicates.GetValueOrDefault(name)?.Kind != PredicateKind.Equal).ToList();

@@ -11,7 +11,7 @@ internal sealed class KeySelection(ImmutableArray<KeyPredicate> predicates, int 
 {
     /// <summary>Gets the value of each partition attribute, in the order of the key schema.</summary>
     public ImmutableArray<AttributeValue> Partition { get; } =
-        [.. predicates.Take(partitionCount).Select(static predicate => predicate.Values[0])];
+        ImmutableArray.CreateRange(predicates, 0, partitionCount, static predicate => predicate.Values[0]);
 
     /// <summary>Gets a range of the attribute after those of the predicates, which are then equalities.</summary>
     /// <remarks>Unlike a predicate, it can have two exclusive bounds, as a PartiQL statement can.</remarks>

@@ -60,8 +60,8 @@ internal sealed class Placeholders
 
     private static List<(string Key, JsonElement Json)> Entries(JsonElement? map, string parameter, TokenKind kind)
     {
-        var entries = new List<(string, JsonElement)>();
-        if (map is not { } json) return entries;
+        if (map is not { } json) return [];
+        var entries = new List<(string, JsonElement)>(1);
         foreach (var member in JsonInput.Members(json))
         {
             var key = member.Name;

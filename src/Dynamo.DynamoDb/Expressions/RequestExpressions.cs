@@ -107,7 +107,7 @@ internal sealed class RequestExpressions
     }
 
     /// <summary>Rejects a Query's filter if it reads an attribute of the key that is queried.</summary>
-    public void CheckFilterOmits(IEnumerable<KeyAttribute> keys)
+    public void CheckFilterOmits(ReadOnlySpan<KeyAttribute> keys)
     {
         if (Filter is null) return;
         foreach (var (name, _) in keys)

@@ -106,7 +106,7 @@ internal sealed class ItemStore(INodePort node, TimeProvider time)
 
         // The turn can outlast this call, if it has taken writes with later deadlines.
         if (turn == Turn.Granted) _ = new CombinedWrite(_queue, pending).Run();
-        return pending.Result;
+        return pending.Task;
     }
 
     private static TimeSpan ReserveOf(ApiCall call) => call.Service.RequestTimeout * WriteReserve;

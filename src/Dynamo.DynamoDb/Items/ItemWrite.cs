@@ -83,10 +83,10 @@ internal sealed record WriteParameters(WriteKind Kind, Item Attributes)
 
     private static Item ReadAttributes(RequestReader request, WriteKind kind)
     {
-        var attributes = Item.Read(request.RequiredMap(MemberOf(kind)));
-        return kind != WriteKind.Put || attributes.Size <= Item.MaxSize
-            ? attributes
-            : throw ApiException.Validation(Item.TooLargeMessage);
+        var json = request.RequiredMap(MemberOf(kind));
+        if (kind != WriteKind.Put) return Item.Read(json);
+        var item = Item.ReadToStore(json);
+        return item.Size <= Item.MaxSize ? item : throw ApiException.Validation(Item.TooLargeMessage);
     }
 
     private static string MemberOf(WriteKind kind) => kind == WriteKind.Put ? "Item" : "Key";

@@ -4,9 +4,8 @@ namespace Dynamo.DynamoDb;
 /// <param name="call">The write's call.</param>
 /// <param name="write">The write.</param>
 /// <param name="needsOldItem">Whether the result must have the old item even if the write does not need it.</param>
-internal sealed class PendingWrite(ApiCall call, ItemWrite write, bool needsOldItem)
+internal sealed class PendingWrite(ApiCall call, ItemWrite write, bool needsOldItem) : TaskCompletionSource<ItemChange>
 {
-    private readonly TaskCompletionSource<ItemChange> _result = new();
     private Exception? _error;
 
     public ApiCall Call => call;
@@ -14,9 +13,6 @@ internal sealed class PendingWrite(ApiCall call, ItemWrite write, bool needsOldI
     public ItemWrite Write => write;
 
     public bool NeedsRead => needsOldItem || !write.IsBlind;
-
-    /// <summary>The result. Its continuation runs within <see cref="Report"/>.</summary>
-    public Task<ItemChange> Result => _result.Task;
 
     /// <summary>The effect in the latest evaluation, or null if the write has failed.</summary>
     public ItemChange? Change { get; private set; }
@@ -41,11 +37,11 @@ internal sealed class PendingWrite(ApiCall call, ItemWrite write, bool needsOldI
         _error = error;
     }
 
-    /// <summary>Completes <see cref="Result"/>.</summary>
+    /// <summary>Completes the task, whose continuation runs within this call.</summary>
     public void Report()
     {
-        if (Change is { } change) _result.SetResult(change);
-        else _result.SetException(_error!);
+        if (Change is { } change) SetResult(change);
+        else SetException(_error!);
     }
 
     /// <summary>Calls <see cref="Report"/> on another thread, so that the response delays no other write.</summary>

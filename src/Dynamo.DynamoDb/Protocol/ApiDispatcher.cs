@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.IO.Hashing;
 using System.Text.Json;
 using Microsoft.AspNetCore.Hosting.Server;
@@ -162,7 +163,7 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
         http.Response.ContentType = "application/x-amz-json-1.0";
         http.Response.ContentLength = bytes.Length;
         http.Response.Headers["x-amzn-RequestId"] = requestId;
-        http.Response.Headers["x-amz-crc32"] = $"{Crc32.HashToUInt32(bytes.Span)}";
+        http.Response.Headers["x-amz-crc32"] = Crc32.HashToUInt32(bytes.Span).ToString(CultureInfo.InvariantCulture);
         telemetry.End(requestId, request?.OnlyTable ?? "", error);
         await bodies.Send(bytes, isToRegion: operation?.IsBetweenRegions() == true).ConfigureAwait(false);
     }

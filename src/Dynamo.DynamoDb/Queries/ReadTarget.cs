@@ -8,7 +8,7 @@ internal sealed class ReadTarget
     private const string InvalidStart = "The provided starting key is invalid";
 
     // The attributes of a LastEvaluatedKey: the keys of the table and of the index.
-    private readonly KeyAttribute[] _keys;
+    private readonly ImmutableArray<KeyAttribute> _keys;
 
     // Null if the target has all attributes.
     private readonly string[]? _projected;
@@ -17,7 +17,7 @@ internal sealed class ReadTarget
     {
         Table = table;
         Index = index;
-        _keys = [.. table.Keys.Union(index?.Keys ?? [])];
+        _keys = index is null ? table.Keys : [.. table.Keys.Union(index.Keys)];
         _projected = index?.ProjectedIn(table);
     }
 
@@ -25,7 +25,7 @@ internal sealed class ReadTarget
 
     public IndexDefinition? Index { get; }
 
-    public ImmutableArray<KeyAttribute> PartitionKeys => Index?.PartitionKeys ?? [Table.PartitionKey];
+    public ImmutableArray<KeyAttribute> PartitionKeys => Index?.PartitionKeys ?? Table.Keys[..1];
 
     public ImmutableArray<KeyAttribute> SortKeys => Index?.SortKeys ?? Table.Keys[1..];
 

@@ -8,6 +8,9 @@ internal readonly record struct CallOrigin(HttpContext Http, string RequestId)
 {
     private const string Credential = "AWS4-HMAC-SHA256 Credential=";
 
+    // Most calls come from the same caller as the previous one.
+    private static string _lastClaimed = "", _lastVerified = "";
+
     public string Caller { get; init; } = AuditEntry.Anonymous;
 
     /// <summary>Whether the call's credentials are valid, or the node needs none.</summary>
@@ -20,12 +23,21 @@ internal readonly record struct CallOrigin(HttpContext Http, string RequestId)
     public CallOrigin Claimed()
     {
         var header = Http.Request.Headers.Authorization.ToString().AsSpan();
-        return header.StartsWith(Credential, StringComparison.Ordinal) && header.IndexOf('/') is > 0 and var end
-            ? this with { Caller = ShownText.Of(string.Concat("unverified-key:", header[Credential.Length..end])) }
-            : this;
+        if (!header.StartsWith(Credential, StringComparison.Ordinal) || header.IndexOf('/') is not (> 0 and var end))
+            return this;
+        var caller = Join("unverified-key:", header[Credential.Length..end], ref _lastClaimed);
+        return this with { Caller = ShownText.Of(caller) };
     }
 
     /// <summary>Returns the origin of a call that has passed authentication with a token, keys or neither.</summary>
-    public CallOrigin Accepted(Grant? grant, List<AccessToken>? keys) =>
-        this with { Caller = grant?.Caller ?? (keys is null ? Caller : "key:" + keys[0].Name), IsAccepted = true };
+    public CallOrigin Accepted(Grant? grant, List<AccessToken>? keys) => this with
+    {
+        Caller = grant?.Caller ?? (keys is null ? Caller : Join("key:", keys[0].Name, ref _lastVerified)),
+        IsAccepted = true,
+    };
+
+    private static string Join(string prefix, ReadOnlySpan<char> id, ref string last) =>
+        last is var known && known.Length == prefix.Length + id.Length && known.AsSpan().EndsWith(id)
+            ? known
+            : last = string.Concat(prefix, id);
 }

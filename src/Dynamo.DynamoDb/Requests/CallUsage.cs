@@ -20,8 +20,8 @@ internal sealed class CallUsage
     {
         _index = index?.Name;
         if (keys is null) return;
-        var values = keys.Partition.Select(static value => TextOf(value.Type, value.Bytes.Span));
-        _keys.Add((table.Name, string.Join(", ", values)));
+        var text = keys.Partition is [var only] ? TextOf(only) : string.Join(", ", keys.Partition.Select(TextOf));
+        _keys.Add((table.Name, text));
     }
 
     /// <summary>Notes the target of a vector search, and the value of its <c>HASH</c> attribute.</summary>
@@ -29,7 +29,7 @@ internal sealed class CallUsage
     {
         _index = index.Name;
         _isSearch = true;
-        if (partition is { } value) _keys.Add((table.Name, TextOf(value.Type, value.Bytes.Span)));
+        if (partition is { } value) _keys.Add((table.Name, TextOf(value)));
     }
 
     public void OnScanned(int items = 1) => _scanned += items;
@@ -75,6 +75,8 @@ internal sealed class CallUsage
             top.Add(label, row, isWasteful);
         }
     }
+
+    private static string TextOf(AttributeValue value) => TextOf(value.Type, value.Bytes.Span);
 
     private static string TextOf(AttributeType type, ReadOnlySpan<byte> bytes) => type switch
     {

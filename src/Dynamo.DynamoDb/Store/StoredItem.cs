@@ -14,6 +14,9 @@ internal sealed record StoredItem(Item Item, ReadOnlyMemory<byte> Context)
 {
     private const byte Format = 1, MarkerFormat = 2;
 
+    [ThreadStatic]
+    private static WireWriter? t_head;
+
     /// <summary>Decodes the result of a read. Returns null for a marker.</summary>
     public static StoredItem? Of(Found found) =>
         Decode(found.Siblings[0].Value!) is { } item ? new(item, found.Context) : null;
@@ -27,9 +30,11 @@ internal sealed record StoredItem(Item Item, ReadOnlyMemory<byte> Context)
     };
 
     /// <summary>Returns the value that stores an item, or for null a marker, with its index terms.</summary>
-    public static Value Encode(TableDefinition table, Item? item, Stamp stamp = default) => IndexedValue.Create(
-        item is null ? [IndexTerms.MarkerTerm(stamp.Time)] : IndexTerms.Of(table, item),
-        HeaderOf(item, stamp), (item ?? Item.Empty).Bytes.Span);
+    public static Value Encode(TableDefinition table, Item? item, Stamp stamp = default) => new()
+    {
+        ContentType = IndexedValue.ContentType,
+        Body = BodyOf(item is null ? [IndexTerms.MarkerTerm(stamp.Time)] : IndexTerms.Of(table, item), item, stamp),
+    };
 
     /// <summary>Returns the value that stores an image. A corrupt item is kept as it is, without terms.</summary>
     public static Value WithTerms(TableDefinition table, Value image) =>
@@ -38,8 +43,7 @@ internal sealed record StoredItem(Item Item, ReadOnlyMemory<byte> Context)
             : IndexedValue.Create([], IndexedValue.PayloadOf(image).Span);
 
     /// <summary>Returns the form of an item, or for null of a marker, in a change log, which has no terms.</summary>
-    public static Value ImageOf(Item? item, Stamp stamp = default) =>
-        new() { Body = (byte[])[.. HeaderOf(item, stamp), .. (item ?? Item.Empty).Bytes.Span] };
+    public static Value ImageOf(Item? item, Stamp stamp = default) => new() { Body = BodyOf(terms: null, item, stamp) };
 
     public static bool IsMarker(Value? value) =>
         value is not null && IndexedValue.PayloadOf(value).Span is [MarkerFormat, > 0 and var length, .. var rest]
@@ -89,9 +93,13 @@ internal sealed record StoredItem(Item Item, ReadOnlyMemory<byte> Context)
             : item;
     }
 
-    private static byte[] HeaderOf(Item? item, Stamp stamp)
+    private static ReadOnlyMemory<byte> BodyOf(List<byte[]>? terms, Item? item, Stamp stamp)
     {
-        var extension = stamp.Encode();
-        return [item is null ? MarkerFormat : Format, (byte)extension.Length, .. extension];
+        var head = t_head ??= new WireWriter();
+        head.Clear();
+        if (terms is not null) IndexedValue.WriteHead(head, terms);
+        head.Byte(item is null ? MarkerFormat : Format);
+        head.Bytes(stamp.Encode());
+        return (item ?? Item.Empty).WithPrefix(head.Written);
     }
 }

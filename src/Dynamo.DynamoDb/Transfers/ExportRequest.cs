@@ -62,7 +62,7 @@ internal sealed class ExportRequest
     public Func<Item, bool> FilterFor(TableDefinition table)
     {
         var keys = _expressions?.KeyCondition?.Resolve([table.PartitionKey], table.Keys[1..]);
-        if (keys is not null) _expressions!.CheckFilterOmits(table.Keys);
+        if (keys is not null) _expressions!.CheckFilterOmits(table.Keys.AsSpan());
         return item => keys?.Matches(item) != false && _expressions?.Filter?.Matches(item) != false;
     }
 

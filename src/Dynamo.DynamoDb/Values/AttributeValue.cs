@@ -85,15 +85,15 @@ internal readonly struct AttributeValue(AttributeType type, ReadOnlyMemory<byte>
         return new AttributeValue(type, ValueEncoding.EncodeElements(CollectionsMarshal.AsSpan(elements)));
     }
 
-    /// <inheritdoc cref="MapOf(Span{MapEntry})"/>
+    /// <inheritdoc cref="MapOf(Span{MapEntry}, int)"/>
     public static AttributeValue MapOf(List<MapEntry> entries) => MapOf(CollectionsMarshal.AsSpan(entries));
 
     /// <summary>Creates a map. If a name is repeated, its last value is kept. Overwrites the given entries.</summary>
-    public static AttributeValue MapOf(Span<MapEntry> entries)
+    public static AttributeValue MapOf(Span<MapEntry> entries, int headroom = 0)
     {
         var isSorted = true;
         for (var i = 1; isSorted && i < entries.Length; i++) isSorted = ByName.Compare(entries[i - 1], entries[i]) < 0;
-        return new AttributeValue(AttributeType.M, ValueEncoding.EncodeEntries(isSorted ? entries : Sort(entries)));
+        return new(AttributeType.M, ValueEncoding.EncodeEntries(isSorted ? entries : Sort(entries), headroom));
     }
 
     /// <summary>Compares two strings, two numbers or two binary values.</summary>

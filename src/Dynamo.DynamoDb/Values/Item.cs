@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 
@@ -11,9 +12,10 @@ internal sealed class Item : IEquatable<Item>
 
     public const string TooLargeMessage = "Item size has exceeded the maximum allowed size";
 
-    private const int MaxStackNameBytes = 256;
+    private const int MaxStackNameBytes = 256, Headroom = 64;
 
     private int _size = -1;
+    private bool _hasHeadroom;
 
     /// <summary>Creates an item from the entries of a map.</summary>
     public Item(AttributeValue map) => Map = map;
@@ -63,6 +65,10 @@ internal sealed class Item : IEquatable<Item>
     /// <exception cref="ApiException">A name or value is invalid, or the item is clearly too large.</exception>
     public static Item Read(JsonElement json) => new(new ValueReader(MaxSize, TooLargeMessage).ReadItem(json));
 
+    /// <summary>Works like <see cref="Read"/>, and leaves room for <see cref="WithPrefix"/>.</summary>
+    public static Item ReadToStore(JsonElement json) =>
+        new(new ValueReader(MaxSize, TooLargeMessage).ReadItem(json, Headroom)) { _hasHeadroom = true };
+
     /// <summary>Wraps stored bytes without copying or checking them.</summary>
     /// <remarks>If their structure is corrupt, other members throw <see cref="InvalidDataException"/>.</remarks>
     public static Item FromBytes(ReadOnlyMemory<byte> bytes) => new(new AttributeValue(AttributeType.M, bytes));
@@ -86,6 +92,17 @@ internal sealed class Item : IEquatable<Item>
         }
 
         return new Item(AttributeValue.MapOf(entries));
+    }
+
+    /// <summary>Returns a prefix and the stored form. They are copied unless there is unused room before it.</summary>
+    public ReadOnlyMemory<byte> WithPrefix(ReadOnlySpan<byte> prefix)
+    {
+        // The room is used only once, because the replicas may still hold the value of an earlier attempt.
+        if (prefix.Length > Headroom || !Interlocked.Exchange(ref _hasHeadroom, false)
+            || !MemoryMarshal.TryGetArray(Bytes, out var own)) return (byte[])[.. prefix, .. Bytes.Span];
+        var whole = own.Array.AsMemory(own.Offset - prefix.Length);
+        prefix.CopyTo(whole.Span);
+        return whole;
     }
 
     public void Write(Utf8JsonWriter writer) => ValueWriter.WriteMap(writer, Map);

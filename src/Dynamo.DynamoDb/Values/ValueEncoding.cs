@@ -22,13 +22,13 @@ internal static class ValueEncoding
         return encoded;
     }
 
-    /// <summary>Encodes entries that are sorted by name and distinct.</summary>
-    public static byte[] EncodeEntries(ReadOnlySpan<MapEntry> entries)
+    /// <summary>Encodes entries that are sorted by name and distinct, after some unused bytes of an array.</summary>
+    public static ReadOnlyMemory<byte> EncodeEntries(ReadOnlySpan<MapEntry> entries, int headroom = 0)
     {
         var length = 0;
         foreach (var (name, value) in entries) length += PrefixedLength(name) + 1 + PrefixedLength(value.Bytes);
-        var encoded = new byte[length];
-        var rest = encoded.AsSpan();
+        var encoded = new byte[headroom + length].AsMemory(headroom);
+        var rest = encoded.Span;
         foreach (var (name, value) in entries) rest = WriteElement(WritePrefixed(rest, name.Span), value);
         return encoded;
     }

@@ -30,7 +30,7 @@ internal sealed class ValueReader(int maxSize, string tooLargeMessage)
     public bool IsExhausted => _remaining < 0;
 
     /// <summary>Creates the reader for all values of a request parameter that holds operands.</summary>
-    public static ValueReader ForOperands(string parameter) => new(MaxOperandBytes, $"{parameter} exceeds max size");
+    public static ValueReader ForOperands(string parameter) => new(MaxOperandBytes, parameter + " exceeds max size");
 
     /// <summary>Reads the value of a top-level attribute or an operand.</summary>
     public AttributeValue Read(JsonElement json)
@@ -40,8 +40,8 @@ internal sealed class ValueReader(int maxSize, string tooLargeMessage)
         return value.Type.IsOrdered() ? new AttributeValue(value.Type, value.Bytes.ToArray()) : value;
     }
 
-    /// <summary>Reads the attributes of an item as a map.</summary>
-    public AttributeValue ReadItem(JsonElement json) => ReadMap(json, level: 0);
+    /// <summary>Reads the attributes of an item as a map, whose array begins with some unused bytes.</summary>
+    public AttributeValue ReadItem(JsonElement json, int headroom = 0) => ReadMap(json, level: 0, headroom);
 
     private AttributeValue ReadValue(JsonElement json, int level)
     {
@@ -67,7 +67,7 @@ internal sealed class ValueReader(int maxSize, string tooLargeMessage)
         return value ?? throw NoType();
     }
 
-    private AttributeValue ReadMap(JsonElement json, int level)
+    private AttributeValue ReadMap(JsonElement json, int level, int headroom = 0)
     {
         var members = JsonInput.Members(json);
         Count(json.GetPropertyCount());
@@ -81,7 +81,7 @@ internal sealed class ValueReader(int maxSize, string tooLargeMessage)
             entries[count++] = new MapEntry(Keep(name), ReadValue(member.Value, level + 1));
         }
 
-        var map = AttributeValue.MapOf(entries.AsSpan(0, count));
+        var map = AttributeValue.MapOf(entries.AsSpan(0, count), headroom);
         if (length <= MaxPooledEntries) ArrayPool<MapEntry>.Shared.Return(entries, clearArray: true);
         return map;
     }

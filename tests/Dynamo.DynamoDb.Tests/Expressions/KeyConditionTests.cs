@@ -98,5 +98,5 @@ public sealed class KeyConditionTests
     }
 
     private static KeySelection Resolve(string expression, KeyAttribute[] partition, KeyAttribute[] sort) =>
-        Read(ExpressionKinds.KeyCondition, expression).KeyCondition!.Resolve(partition, sort);
+        Read(ExpressionKinds.KeyCondition, expression).KeyCondition!.Resolve([.. partition], [.. sort]);
 }

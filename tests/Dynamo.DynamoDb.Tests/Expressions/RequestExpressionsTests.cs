@@ -67,7 +67,7 @@ public sealed class RequestExpressionsTests
     {
         var expressions = Request(Query, $"{KeyConditions},{filter}");
         KeyAttribute[] key = [new("n", AttributeType.N)];
-        Assert.True(expressions.KeyCondition!.Resolve(key, []).Matches(Sample));
+        Assert.True(expressions.KeyCondition!.Resolve([.. key], []).Matches(Sample));
         Assert.Equal(
             $"{name} can only contain non-primary key attributes: Primary key attribute: n",
             Rejection(() => expressions.CheckFilterOmits(key)));

@@ -56,6 +56,18 @@ public sealed class ProtocolTests : SharedClusterTest
     }
 
     [Fact]
+    public async Task A_pooled_body_is_zeroed_when_its_call_ends()
+    {
+        var http = new Microsoft.AspNetCore.Http.DefaultHttpContext { Request = { Body = new MemoryStream([1, 2]) } };
+        var admission = new TableAdmission(null!, TimeProvider.System, NodeSettings.Standard, maxCalls: 1);
+        ReadOnlyMemory<byte> body;
+        using (var bodies = new CallBodies(http, admission, TimeProvider.System, maxRequestBytes: 2))
+            Assert.Equal([1, 2], (body = await bodies.Receive()).ToArray());
+
+        Assert.Equal([0, 0], body.ToArray());
+    }
+
+    [Fact]
     public async Task A_body_may_have_16_MB()
     {
         var largest = "{}".PadRight(ApiDispatcher.MaxBodyBytes);

@@ -57,7 +57,7 @@ public sealed class AttributeValueTests
         (string Json, AttributeValue Value) Any(int levels)
         {
             var kind = random.Next(levels == 0 ? 2 : 5);
-            var text = random.GetString("abé", random.Next(30) == 0 ? 12_000 : random.Next(4));
+            var text = random.GetString("abé", random.Next(30) == 0 ? 20_000 : random.Next(4));
             var number = $"{random.GetString("-+", 1)}{random.Next(999)}.{random.Next(99)}{(levels == 1 ? "e-9" : "")}";
             if (kind == 0) return ($"{{'S':'{text.Replace("b", @"\u0062")}'}}", AttributeValue.Of(text));
             if (kind == 1) return ($"{{'N':'{number}'}}", AttributeValue.Of(Number.Parse(number)));
@@ -146,6 +146,23 @@ public sealed class AttributeValueTests
         Item Nested(int levels) => Item.Empty.With("a", Enumerable.Range(1, levels - 1).Aggregate(
             AttributeValue.Null,
             (value, _) => isList ? AttributeValue.ListOf([value]) : Item.Empty.With("a", value).Map));
+    }
+
+    [Fact]
+    public void A_prefix_saves_the_copy_once_and_never_changes_an_earlier_result()
+    {
+        var random = new Random(1);
+        for (var length = 0; length < 80; length++)
+        {
+            var item = Item.ReadToStore(Json(length % 9 == 0 ? "{}" : AllTypes));
+            byte[][] prefixes = [random.GetItems<byte>([1, 2], length), random.GetItems<byte>([3, 4], random.Next(80))];
+            var results = Array.ConvertAll(prefixes, prefix => item.WithPrefix(prefix));
+
+            Assert.Equal(length <= 64 && !item.IsEmpty, results[0].Span.Overlaps(item.Bytes.Span));
+            Assert.Equal(item.IsEmpty ? "" : AllTypesStored, Convert.ToHexString(item.Bytes.Span));
+            foreach (var (prefix, result) in prefixes.Zip(results))
+                Assert.Equal([.. prefix, .. item.Bytes.Span], result.ToArray());
+        }
     }
 
     [Fact]
