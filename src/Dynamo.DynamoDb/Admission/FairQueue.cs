@@ -46,7 +46,7 @@ internal sealed class FairQueue(NodeSettings settings, int maxWaiting)
         if (!_tables.TryGetValue(name, out var table)) _tables.Add(name, table = new TableQueue());
         OnUsed(table, now);
         var ticket = new Ticket(table, cost, now);
-        var passesPages = !ticket.IsPage && now < table.RestsUntil + MaxRest;
+        var passesPages = !ticket.IsPage && (now < table.RestsUntil + MaxRest || table.OverdueSearchCost > 0);
         if ((table.Waiting.Count == 0 || passesPages) && Fits(ticket, now))
         {
             Start(ticket, now);
@@ -74,6 +74,7 @@ internal sealed class FairQueue(NodeSettings settings, int maxWaiting)
     /// <param name="now">The current time.</param>
     public void Leave(Ticket ticket, bool hasSucceeded, TimeSpan distance, TimeSpan now)
     {
+        if (ticket is { IsSearch: true, IsReleased: true }) ticket.Table.OverdueSearchCost -= ticket.Cost;
         Release(ticket);
         var took = now - ticket.Since - distance;
         if (ticket.PageCost is { } cost) ticket.AverageCost = ((3 * (ticket.AverageCost ?? cost)) + cost) / 4;
@@ -87,7 +88,11 @@ internal sealed class FairQueue(NodeSettings settings, int maxWaiting)
     {
         // A call that outlasts its lease probably waits for a lock, a stalled log or a failed node.
         while (_leases.TryPeek(out var first, out var end) && (first.IsReleased || end <= now))
+        {
+            if (first is { IsSearch: true, IsReleased: false }) first.Table.OverdueSearchCost += first.Cost;
             Release(_leases.Dequeue());
+        }
+
         for (var i = _backlogged.Count - 1; i >= 0; i--) ThrottleOverdue(_backlogged[i], now);
         while (NextToStart(now) is { } next)
         {
@@ -152,6 +157,9 @@ internal sealed class FairQueue(NodeSettings settings, int maxWaiting)
     {
         var (table, cost, limit) = (ticket.Table, CostOf(ticket), _limit.Value);
         if (ticket.IsPage && now < table.RestsUntil) return false;
+
+        // An overdue search probably waits for the voters' vector threads, where each further one would wait longer.
+        if (ticket.IsSearch && table.OverdueSearchCost > Math.Max(0, (limit * 3 / 4) - cost)) return false;
         if (table.Cost == 0) return true;
         if (now >= _sharedUntil) return _cost + cost <= limit * FactorOf(table, now);
 

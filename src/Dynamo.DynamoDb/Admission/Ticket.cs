@@ -14,16 +14,18 @@ internal sealed class Ticket(TableQueue table, int cost, TimeSpan arrivedAt)
 
     public bool IsPage => cost is CallCost.Page or CallCost.Search;
 
+    public bool IsSearch => cost == CallCost.Search;
+
     /// <summary>The expected cost.</summary>
     public int Estimate => IsPage ? (int)Math.Round(AverageCost ?? CallCost.MaxOfPage) : cost;
 
     /// <summary>The table's moving average for this kind of page.</summary>
     public double? AverageCost
     {
-        get => cost == CallCost.Search ? table.SearchCost : table.PageCost;
+        get => IsSearch ? table.SearchCost : table.PageCost;
         set
         {
-            if (cost == CallCost.Search) table.SearchCost = value;
+            if (IsSearch) table.SearchCost = value;
             else table.PageCost = value;
         }
     }
@@ -55,6 +57,9 @@ internal sealed class TableQueue
 
     /// <summary>The total cost of the running calls.</summary>
     public int Cost { get; set; }
+
+    /// <summary>The total cost of the searches that have outlasted their leases, and still run.</summary>
+    public int OverdueSearchCost { get; set; }
 
     /// <summary>The moving average of the cost of a page, or null before the first.</summary>
     public double? PageCost { get; set; }

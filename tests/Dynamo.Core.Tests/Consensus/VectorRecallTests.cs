@@ -78,6 +78,17 @@ public sealed class VectorRecallTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public void Ranking_cached_vectors_counts_as_work()
+    {
+        var center = Gaussian(1024, 1);
+        float[][] vectors = [.. Enumerable.Range(0, 80).Select(_ => Plus(center, Gaussian(1024, 0.001)))];
+        var voter = new Voter(vectors, VectorMetric.Cosine, isCached: true) { KeepsVectors = true };
+
+        Assert.Equal(80, voter.Search(center).Work.Items);
+        Assert.Equal(10, voter.Search(center).Work.Items);
+    }
+
+    [Fact]
     public void Distances_are_right_for_every_length()
     {
         for (var dimensions = 1; dimensions <= 100; dimensions++)
@@ -230,7 +241,7 @@ public sealed class VectorRecallTests(ITestOutputHelper output)
             foreach (var (entry, read) in nearest.Shortlist.ReadVectors)
                 if (KeepsVectors) entry.Block.KeepVector(entry.Slot, read);
             return ([.. nearest.Best.Candidates.Select(static it => BitConverter.ToInt32(it.Name.Span))],
-                nearest.Shortlist.Work);
+                nearest.Work);
         }
 
         public IEnumerable<int> BruteForce(float[] vector)

@@ -5,7 +5,7 @@ namespace Dynamo.DynamoDb.Tests;
 /// <summary>Runs the queue before a first-come, first-served cluster that does one unit of work per ms.</summary>
 public class FairQueueTests
 {
-    private const int PageWork = 130;
+    private const int PageWork = 130, SearchWork = 1500;
 
     private readonly FairQueue _queue = new(NodeSettings.Standard, maxWaiting: 896);
     private readonly Dictionary<Ticket, Call> _calls = [];
@@ -92,6 +92,30 @@ public class FairQueueTests
     }
 
     [Fact]
+    public void Slow_searches_are_throttled_before_they_time_out()
+    {
+        Run(seconds: 60, () =>
+        {
+            Every(100, "quiet", cost: 1);
+            Every(100, "searched", CallCost.Search);
+        });
+
+        var served = Calls("searched").Where(static call => call.IsServed).ToList();
+        Assert.InRange(served.Max(static call => call.Took), 0, NodeSettings.Standard.RequestTimeout.TotalMilliseconds);
+        Assert.InRange(served.Count, 20, 40);
+    }
+
+    [Fact]
+    public void A_search_that_hangs_does_not_hold_back_the_calls_on_items()
+    {
+        for (var i = 0; i < 20; i++) Send("t", CallCost.Search, hangs: true);
+        Run(seconds: 4, static () => { });
+        Run(seconds: 1, () => Every(100, "t", cost: 1));
+
+        Assert.Equal(10, Calls("t").Count(static call => call is { IsServed: true, Took: 1 }));
+    }
+
+    [Fact]
     public void Calls_that_hang_in_an_outage_throttle_no_others()
     {
         Run(seconds: 20, () =>
@@ -114,14 +138,14 @@ public class FairQueueTests
     private void Send(string table, int cost, bool hangs = false)
     {
         var ticket = _queue.Enter(table, cost, Now);
-        if (cost == CallCost.Page) ticket.PageCost = CallCost.OfPage(1000, 1 << 20);
+        if (ticket.IsPage) ticket.PageCost = CallCost.OfPage(1000, 1 << 20);
         _calls[ticket] = new Call(table, _now, hangs);
         if (ticket.State != TicketState.Waiting) OnDecided(ticket);
     }
 
     private void OnDecided(Ticket ticket)
     {
-        var work = ticket.PageCost is null ? ticket.Estimate : PageWork;
+        var work = ticket.PageCost is null ? ticket.Estimate : ticket.IsSearch ? SearchWork : PageWork;
         if (ticket.State == TicketState.Throttled) End(ticket, isServed: false);
         else if (!_calls[ticket].Hangs)
             _running.Enqueue(ticket, _busyUntil = Math.Max(_busyUntil, _now) + work);

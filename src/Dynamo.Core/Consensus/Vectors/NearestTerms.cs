@@ -14,18 +14,25 @@ internal sealed class NearestTerms(VectorQuery query, bool[] partitions)
 {
     private const int MinSketchedRange = 10_000;
 
+    // The items that a voter reports then cost as much as scanning the same bytes of terms.
+    private const int VectorBytesPerItem = 32 << 10;
+
     private readonly bool _hasFilter = query.HasFilter;
     private readonly bool _needsItems = query is { Exact: not null, Layout.IsExact: false };
 
     // The lowest upper bounds. A key counts once, because two of its terms can end up as one candidate.
     private readonly NearestSet _ceilings = new(query.Limit);
     private readonly SortedSet<IndexPlace> _counted = [];
+    private long _rankedBytes;
 
     public NearestSet Best { get; } = new(query.Limit);
 
     public VectorShortlist Shortlist => field ??= new VectorShortlist(query, Scorer, Best);
 
     public int Scanned { get; private set; }
+
+    public SearchWork Work =>
+        Shortlist.Work with { Items = Shortlist.Work.Items + (int)(_rankedBytes / VectorBytesPerItem) };
 
     private VectorScorer Scorer => field ??= new VectorScorer(query);
 
@@ -97,8 +104,13 @@ internal sealed class NearestTerms(VectorQuery query, bool[] partitions)
     {
         var entry = block.EntryAt(slot);
         if (!_needsItems || block.VectorAt(slot) is not { } vector || !IsMatch(block.TermAt(slot)))
+        {
             Keep(new IndexPlace(block.TermMemoryAt(slot), entry.Name), block.PartitionAt(slot), bounds, entry);
-        else if (Scorer.DistanceOf(vector) is var distance && distance <= Best.Bound) Best.Offer(entry.Name, distance);
+            return;
+        }
+
+        _rankedBytes += query.Vector.Length * sizeof(float);
+        if (Scorer.DistanceOf(vector) is var distance && distance <= Best.Bound) Best.Offer(entry.Name, distance);
     }
 
     private void Keep(IndexPlace place, int partition, (double Low, double High) bounds, VectorEntry? cached)

@@ -125,7 +125,7 @@ internal sealed class VectorScan(ConsensusNode node, ConsensusGroup?[] groups, N
 
     private void Respond()
     {
-        var work = Query.Exact is null ? null : _nearest.Shortlist.Work;
+        var work = Query.Exact is null ? null : _nearest.Work;
         if (work is { IsLimited: true } && !_hasEnded)
             Node.Effects.Observe(new Observation.VectorSearchLimited(Query.Exact!.Index));
         End(new VectorsReply(get.Id, [.. _states], [.. _nearest.Best.Candidates], _nearest.Scanned) { Work = work });

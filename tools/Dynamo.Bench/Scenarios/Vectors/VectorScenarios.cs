@@ -112,7 +112,7 @@ internal static class VectorScenarios
             await Flood("", Searchers, env.Nodes, env.WarmUp);
             var busy = Flood("searches", Searchers, env.Nodes, env.Seconds);
             yield return (await load.Record(() => busy, cancel)).ToSample(Neighbour);
-            yield return await busy;
+            yield return WithOutcomes(await busy);
         }
 
         await fleet.Kill(env.Nodes - 1);
@@ -124,6 +124,13 @@ internal static class VectorScenarios
                 table.Search(fleet.TableNodes[client % nodes], Random.Shared.Next(set.Queries.Length))),
             isOverload: true);
     }
+
+    // A node reports a timeout as a 503, and none is down.
+    private static Sample WithOutcomes(Sample searches) => searches.With(
+        ("succeeded", searches.Figures["requests"] - searches.Figures["failed"]),
+        ("throttled", searches.Figures.GetValueOrDefault("throttled")),
+        ("timed_out", searches.Errors.Where(static error => error.Key is ['5', '0', '3', ..] or "client timeout")
+            .Sum(static error => error.Value)));
 
     private static Task<NodeFleet> Start(BenchEnvironment env, int nodes, CancellationToken cancel) =>
         NodeFleet.Start(env with { ServesDynamoDb = true }, nodes, env.Engine, cancel);
