@@ -17,6 +17,9 @@ internal sealed class TableAdmission(
     private const int MaxCostOfSmallCall = 4;
     private const int MaxPromptRejectionsPerSecond = 200;
 
+    // A search is rejected only after its vector has been parsed.
+    private const int RejectionsPerSearch = 10;
+
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(25);
     private static readonly TimeSpan RejectionDelay = TimeSpan.FromMilliseconds(700);
 
@@ -98,12 +101,13 @@ internal sealed class TableAdmission(
 
     /// <summary>Completes when a throttling error may be sent, which is at once unless there are very many.</summary>
     /// <remarks>Clients that retry without backoff would otherwise spend the node's CPU on rejections.</remarks>
-    public Task PaceRejection()
+    public Task PaceRejection(bool isSearch = false)
     {
         lock (_lock)
         {
             var second = (long)Now.TotalSeconds;
-            _rejections = (second, second == _rejections.Second ? _rejections.Count + 1 : 1);
+            var earlier = second == _rejections.Second ? _rejections.Count : 0;
+            _rejections = (second, earlier + (isSearch ? RejectionsPerSearch : 1));
             if (_rejections.Count <= MaxPromptRejectionsPerSecond) return Task.CompletedTask;
         }
 

@@ -155,7 +155,8 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
             json?.Dispose();
         }
 
-        if (error?.Code == "ThrottlingException") await service.Admission.PaceRejection().ConfigureAwait(false);
+        if (error?.Code == "ThrottlingException")
+            await service.Admission.PaceRejection(operation?.Name == "SearchVectors").ConfigureAwait(false);
 
         // A TCP load balancer can move a client to another node only when it reconnects.
         if (error is { Status: >= 500 } && WhyIsolated() is not null) http.Response.Headers.Connection = "close";

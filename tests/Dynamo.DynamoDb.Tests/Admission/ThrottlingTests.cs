@@ -92,7 +92,7 @@ public sealed class ThrottlingTests : ItemTableTest
 
         Assert.Equal(200, Enumerable.Range(0, 300).Count(_ => admission.PaceRejection().IsCompleted));
         _time.Advance(TimeSpan.FromSeconds(1));
-        Assert.True(admission.PaceRejection().IsCompleted);
+        Assert.Equal(20, Enumerable.Range(0, 30).Count(_ => admission.PaceRejection(isSearch: true).IsCompleted));
     }
 
     private async Task<JsonElement> CallWhileOverloaded(string operation, string members, string otherTable)
