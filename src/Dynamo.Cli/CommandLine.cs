@@ -114,10 +114,11 @@ internal static partial class CommandLine
     {
         var root = new RootCommand(Summary);
         var session = new Session(terminal);
-        DetailedHelpAction.Install(root, Details, session.ConnectionOptions);
+        var groups = Commands(session);
+        DetailedHelpAction.Install(root, $"{string.Join<CommandGroup>('\n', groups)}\n{Details}", session.ConnectionOptions);
         root.Options.Add(session.Json);
         foreach (var option in session.ConnectionOptions) root.Options.Add(option);
-        foreach (var command in Commands(session)) root.Subcommands.Add(command);
+        foreach (var command in groups.SelectMany(static group => group.Commands)) root.Subcommands.Add(command);
         return root;
     }
 }

@@ -17,6 +17,13 @@ internal sealed class DocumentedCommand(string name, string summary, string deta
     public bool ContactsNodes { get; } = contactsNodes;
 }
 
+/// <summary>The commands for one kind of task, which are a section of <c>dynamo --help</c>.</summary>
+internal sealed record CommandGroup(string Title, Command[] Commands)
+{
+    public override string ToString() =>
+        $"{Title}:\n{string.Concat(Commands.Select(static command => $"  {command.Name,-14}{command.Description}\n"))}";
+}
+
 /// <summary>Prints the standard help, followed by the command's details and examples.</summary>
 /// <remarks>The details cannot go in the description, which the parent prints in its list of commands.</remarks>
 internal sealed class DetailedHelpAction(HelpAction standardHelp, string rootDetails, IReadOnlyList<Option> connectionOptions) : SynchronousCommandLineAction
@@ -33,14 +40,17 @@ internal sealed class DetailedHelpAction(HelpAction standardHelp, string rootDet
     {
         if (parseResult.CommandResult.Command is DocumentedCommand { ContactsNodes: false })
             foreach (var option in connectionOptions) option.Hidden = true;
+        var (command, output) = (parseResult.CommandResult.Command, parseResult.InvocationConfiguration.Output);
+        using var standard = new StringWriter { NewLine = "\n" };
+        parseResult.InvocationConfiguration.Output = standard;
         var result = standardHelp.Invoke(parseResult);
-        var details = parseResult.CommandResult.Command switch
-        {
-            RootCommand => rootDetails,
-            DocumentedCommand documented => documented.Details,
-            _ => null,
-        };
-        if (details is not null) parseResult.InvocationConfiguration.Output.WriteLine(details);
+        parseResult.InvocationConfiguration.Output = output;
+
+        // The root's details replace its last section, which lists all commands without groups.
+        var sections = standard.ToString().Split("\n\n", StringSplitOptions.RemoveEmptyEntries);
+        if (command is RootCommand) output.WriteLine(string.Join("\n\n", [.. sections[..^1], rootDetails]));
+        else output.Write(standard);
+        if (command is DocumentedCommand documented) output.WriteLine(documented.Details);
         return result;
     }
 }

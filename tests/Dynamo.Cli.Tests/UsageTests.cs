@@ -71,14 +71,16 @@ public sealed class UsageTests
     }
 
     [Fact]
-    public async Task The_roots_help_lists_commands_and_exit_codes()
+    public async Task The_roots_help_lists_commands_by_task_and_exit_codes()
     {
         var run = await ToolRun.Of("--help");
 
         Assert.Equal(0, run.ExitCode);
-        string[] commands = ["up", "get", "put", "delete", "status", "ring", "preflist", "keys", "find", "buckets", "props", "repair", "cluster"];
-        foreach (var command in commands)
-            Assert.Matches($@"(?m)^  {command}\b", run.Text);
+        var lines = run.Text.Split('\n');
+        foreach (var command in CommandLine.Root(new Terminal(Stream.Null, TextWriter.Null, false)).Subcommands)
+            Assert.Single(lines, line => line.StartsWith($"  {command.Name} ", StringComparison.Ordinal));
+        Assert.Matches(
+            "(?s)\nData:\n  get .*\nTables:\n  tables .*\nOperating:\n  status .*\nBackups:.*\nDevelopment:", run.Text);
         Assert.Contains("Exit codes:", run.Text);
     }
 

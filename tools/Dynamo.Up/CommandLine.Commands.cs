@@ -1,4 +1,3 @@
-using System.CommandLine;
 using Dynamo.Cli.Commands;
 
 namespace Dynamo.Cli;
@@ -7,6 +6,6 @@ internal static partial class CommandLine
 {
     private const string NodeDirectory = "../../../../../src/Dynamo.Node/bin/Release/net10.0";
 
-    private static Command[] Commands(Session session) =>
-        [UpCommand.Create(session, Path.GetFullPath(NodeDirectory, AppContext.BaseDirectory))];
+    private static CommandGroup[] Commands(Session session) =>
+        [new("Development", [UpCommand.Create(session, Path.GetFullPath(NodeDirectory, AppContext.BaseDirectory))])];
 }
