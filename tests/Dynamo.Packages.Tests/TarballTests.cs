@@ -47,7 +47,8 @@ public sealed class TarballTests(PackageFixture outside) : IAsyncLifetime
     {
         var notices = await File.ReadAllTextAsync(Path.Combine(_installed, Notices.FileName));
         Assert.Matches(@"Akka\.Remote/[\d.]+\n  Copyright.*Akka.*\n  Licence: Apache-2\.0", notices);
-        Assert.Contains("Permission is hereby granted", notices, StringComparison.Ordinal);
+        foreach (var text in (string[])["Permission is hereby granted", "2008 Google", "SHALL NPGSQL", "The AWS SDK"])
+            Assert.Contains(text, notices, StringComparison.Ordinal);
         var targets = from page in Directory.EnumerateFiles(_installed, "*.md", SearchOption.AllDirectories)
                       from link in Regex.Matches(File.ReadAllText(page), @"\]\(([\w./-]+\.[a-z]+)[#)]")
                       select Path.Combine(Path.GetDirectoryName(page)!, link.Groups[1].Value);

@@ -7,6 +7,8 @@ namespace Dynamo.Build;
 /// <summary>The copyright and licence notices of the packages that a published program contains.</summary>
 /// <remarks>
 /// A program's <c>deps.json</c> lists exactly those packages, including the runtime packs of a self-contained one.
+/// Many packages only link to their licence or omit their notice, so <c>Licences/LICENCE/PREFIX.txt</c> has the
+/// upstream text for the packages with that licence and name prefix.
 /// </remarks>
 internal static class Notices
 {
@@ -31,6 +33,7 @@ internal static class Notices
     }
 
     /// <summary>Returns the notices for the contents of <c>deps.json</c> files.</summary>
+    /// <exception cref="InvalidDataException">There is no licence text for a package.</exception>
     public static byte[] Of(IEnumerable<JsonNode> manifests)
     {
         var packages = from manifest in manifests
@@ -46,9 +49,7 @@ internal static class Notices
             var folder = Path.Combine(Cache, package.ToLowerInvariant());
             var (entry, licence) = Describe(package, folder);
             sections.Add(entry);
-            var files = Directory.GetFiles(folder).Where(IsNotice).Order(StringComparer.Ordinal).ToList();
-            if (licence.Contains("Apache-2.0", StringComparison.Ordinal)) files.Add(Repository.At("LICENSE"));
-            foreach (var text in files.Select(File.ReadAllText).Distinct())
+            foreach (var text in TextsOf(package, licence, folder).Select(File.ReadAllText).Distinct())
                 if (!texts.TryAdd(text, [package])) texts[text].Add(package);
         }
 
@@ -56,15 +57,34 @@ internal static class Notices
         return Encoding.UTF8.GetBytes(string.Join("\n\n", sections));
     }
 
-    private static bool IsNotice(string path) => Path.GetFileName(path).ToUpperInvariant() is var name
-        && (name.StartsWith("LICENSE", StringComparison.Ordinal) || name.Contains("NOTICE", StringComparison.Ordinal));
+    /// <summary>Returns the paths of a package's licence texts and notices.</summary>
+    /// <exception cref="InvalidDataException">There is no licence text.</exception>
+    public static List<string> TextsOf(string package, string licence, string folder)
+    {
+        var (own, kept) = (FilesNamed("*LICENSE*"), Repository.At($"tools/Dynamo.Build/Licences/{licence}"));
+        var name = package.Split('/')[0];
+        if (own.Count == 0 && Directory.Exists(kept))
+        {
+            own.AddRange(Directory.GetFiles(kept).Where(file =>
+                $"{name}.".StartsWith($"{Path.GetFileNameWithoutExtension(file)}.", StringComparison.Ordinal)));
+        }
+
+        if (licence.Split(" OR ").Contains("Apache-2.0")) own.Add(Repository.At("LICENSE"));
+        return own.Count > 0 ? [.. own, .. FilesNamed("*NOTICE*")] : throw new InvalidDataException(
+            $"The package {package} has no licence text. Save its upstream text as {Path.Combine(kept, name)}.txt.");
+
+        List<string> FilesNamed(string pattern) =>
+        [
+            .. Directory.GetFiles(folder, pattern, new EnumerationOptions { MatchCasing = MatchCasing.CaseInsensitive })
+                .Order(StringComparer.Ordinal),
+        ];
+    }
 
     private static (string Entry, string Licence) Describe(string package, string folder)
     {
         var fields = XDocument.Load(Directory.GetFiles(folder, "*.nuspec").Single()).Descendants()
             .ToLookup(static element => element.Name.LocalName, static element => element.Value.Trim());
-        var licence = string.Join(", ", fields["license"].Concat(fields["licenseUrl"]));
-        if (licence.Length == 0) throw new InvalidDataException($"The package {package} names no licence.");
+        var licence = fields["license"].FirstOrDefault("other");
         var copyright = fields["copyright"].FirstOrDefault() ?? $"Authors: {fields["authors"].First()}";
         return ($"{package}\n  {copyright}\n  Licence: {licence}", licence);
     }
