@@ -21,6 +21,8 @@ const string Usage = """
           Builds, starts a cluster on this machine and prints a line that begins "ready:" once it can be used.
           Node i serves HTTP on port http + i - 1. Ctrl-C or SIGTERM stops all of it.
           Every option is the dynamo tool's own: ./build.sh up --help lists them all.
+      ./build.sh install [--tool-path DIRECTORY]
+          Builds the dynamo command, and installs it as a global .NET tool or in DIRECTORY. It replaces any other version.
       ./build.sh chaos [--minutes 10] [--seed N] [--faults kill,partition,...] [--set-test] [...]
           Builds, starts five node processes in network namespaces of their own, breaks them under load, and checks that
           nothing acknowledged is lost. ./build.sh chaos --help lists the faults.
@@ -64,6 +66,8 @@ switch (verb)
         return ForegroundProcess.Run([], Repository.At("tests/models/check"));
     case "up":
         return UpVerb.Run(args[1..]);
+    case "install":
+        return InstallVerb.Run(args[1..]);
     case "chaos":
         return ChaosVerb.Run(args[1..]);
     case "bench":
