@@ -20,7 +20,7 @@ internal static class IndexedValue
     public static ReadOnlySpan<byte> ContentTypeUtf8 => "application/x.dynamo-terms"u8;
 
     /// <summary>Returns a value with terms, each of up to <see cref="FindRequest.MaxTermBytes"/> bytes.</summary>
-    public static Value Create(List<byte[]> terms, ReadOnlySpan<byte> payload)
+    public static Value Create(IReadOnlyList<byte[]> terms, ReadOnlySpan<byte> payload)
     {
         var body = new WireWriter(payload.Length + terms.Sum(static term => term.Length + 2) + 16);
         WriteHead(body, terms);
@@ -29,13 +29,15 @@ internal static class IndexedValue
     }
 
     /// <summary>Writes the part of a body that precedes the payload.</summary>
-    public static void WriteHead(WireWriter to, List<byte[]> terms)
+    public static void WriteHead(WireWriter to, IReadOnlyList<byte[]> terms)
     {
-        Invariant.Holds(
-            terms.Count <= MaxTerms && terms.TrueForAll(static term => term.Length <= FindRequest.MaxTermBytes),
-            "The terms of a value are within the limits.");
+        Invariant.Holds(terms.Count <= MaxTerms, "The number of a value's terms is within the limit.");
         to.Count(terms.Count);
-        foreach (var term in terms) to.Bytes(term);
+        for (var i = 0; i < terms.Count; i++)
+        {
+            Invariant.Holds(terms[i].Length <= FindRequest.MaxTermBytes, "A term's length is within the limit.");
+            to.Bytes(terms[i]);
+        }
     }
 
     /// <summary>Returns the part of a value's body that follows its terms.</summary>

@@ -49,7 +49,8 @@ internal sealed class CallAdmission(TableAdmission admission, ItemSizes sizes, C
         // All calls enter in the same order, so that no two wait for each other.
         foreach (var (table, cost) in costs.OrderBy(static entry => entry.Key, StringComparer.Ordinal))
         {
-            if (await admission.Enter(table, cost).ConfigureAwait(false) is { } ticket) _tickets = [.. _tickets, ticket];
+            if (await admission.Enter(table, cost).ConfigureAwait(false) is { } ticket)
+                _tickets = [.. _tickets, ticket];
             else rejections[table] = TableAdmission.Rejection(table);
         }
 
