@@ -12,13 +12,19 @@ namespace System.Runtime.CompilerServices;
 [InterpolatedStringHandler]
 internal readonly ref struct DefaultInterpolatedStringHandler
 {
-    private const int EstimatedValueLength = 11;
+    private const int EstimatedValueLength = 11, MaxSpareCapacity = 1024;
+
+    // Null while it is in use, because formatting a value may interpolate another string.
+    [ThreadStatic]
+    private static StringBuilder? t_spare;
+
     private readonly StringBuilder _text;
     private readonly StringBuilder.AppendInterpolatedStringHandler _handler;
 
     public DefaultInterpolatedStringHandler(int literalLength, int formattedCount)
     {
-        _text = new StringBuilder(literalLength + (formattedCount * EstimatedValueLength));
+        _text = t_spare ?? new StringBuilder(literalLength + (formattedCount * EstimatedValueLength));
+        t_spare = null;
         _handler = new StringBuilder.AppendInterpolatedStringHandler(literalLength, formattedCount, _text, CultureInfo.InvariantCulture);
     }
 
@@ -42,5 +48,10 @@ internal readonly ref struct DefaultInterpolatedStringHandler
 
     public void AppendFormatted(object? value, int alignment = 0, string? format = null) => _handler.AppendFormatted(value, alignment, format);
 
-    public string ToStringAndClear() => _text.ToString();
+    public string ToStringAndClear()
+    {
+        var text = _text.ToString();
+        if (_text.Capacity <= MaxSpareCapacity) t_spare = _text.Clear();
+        return text;
+    }
 }
