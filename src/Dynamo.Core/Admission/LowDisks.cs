@@ -39,9 +39,11 @@ internal sealed class LowDisks(NodeId self, IDiskReserve? disk)
     }
 
     /// <summary>Returns the rejection of a valid request that would add data to low disks, or null.</summary>
-    public NotReady? Reject(ClientRequest request, ClusterView view, Instant now)
+    public NotReady? Reject(ClientRequest request, ClusterView view, Instant now) =>
+        _lowUntil.Count == 0 ? null : RejectAdditions(request, view, now);
+
+    private NotReady? RejectAdditions(ClientRequest request, ClusterView view, Instant now)
     {
-        if (_lowUntil.Count == 0) return null;
         foreach (var (key, isCaptured) in Additions(request))
         {
             // Deleting a table or its history takes new definitions, claims and checkpoints.

@@ -85,7 +85,7 @@ internal sealed class PropertyTable
     /// <summary>Returns the properties that a bucket inherits from its type.</summary>
     public BucketProperties InheritedBy(string bucket) =>
         !TypedBucket.IsTyped(bucket) ? bucket == ClusterSettings.Bucket ? BucketProperties.Standard : _untypedDefaults
-        : Entries.GetValueOrDefault(TypedBucket.TypePart(bucket).ToString())?.Properties ?? BucketProperties.Standard;
+        : Entries.GetValueOrDefault(TypedBucket.PrefixOf(bucket))?.Properties ?? BucketProperties.Standard;
 
     // The most recent buckets whose Merkle tree changed. Tables derived from the same original share a Lineage.
     private sealed record TreeChangeLog(object Lineage, ImmutableArray<string> Recent, long Total)

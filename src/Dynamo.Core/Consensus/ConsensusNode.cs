@@ -251,7 +251,7 @@ internal sealed class ConsensusNode
 
     /// <summary>Returns the time after which a voter counts as slow, if there is an alternative to waiting.</summary>
     public TimeSpan HedgeDelay(GroupConfiguration configuration) =>
-        View.HedgeDelayTo(View.Ways.IsEmpty ? Self : configuration.Nodes.MaxBy(View.WayTo), Settings);
+        View.HedgeDelayTo(View.Ways.IsEmpty ? Self : FarthestOf(configuration), Settings);
 
     /// <summary>Returns a random delay that doubles with each failure, from half its limit to the limit.</summary>
     public TimeSpan Backoff(int failures, TimeSpan first, TimeSpan max) =>
@@ -265,7 +265,15 @@ internal sealed class ConsensusNode
         _silentSince.TryGetValue(peer, out var since) && Now - since < Settings.ReplicaTimeout * 4 ? Now - since : null;
 
     private TimeSpan RoundTripTo(GroupConfiguration configuration) =>
-        View.Ways.IsEmpty ? TimeSpan.Zero : configuration.Voters.Max(voter => View.WayTo(voter.Node));
+        View.Ways.IsEmpty ? TimeSpan.Zero : View.WayTo(FarthestOf(configuration));
+
+    private NodeId FarthestOf(GroupConfiguration configuration)
+    {
+        var farthest = configuration.Voters[0].Node;
+        foreach (var voter in configuration.Voters)
+            if (View.WayTo(voter.Node) > View.WayTo(farthest)) farthest = voter.Node;
+        return farthest;
+    }
 
     private readonly record struct PendingWrite(IReadOnlyList<StoreChange> Changes, Action? OnDurable, StepScope Scope);
 }

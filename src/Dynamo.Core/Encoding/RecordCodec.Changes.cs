@@ -67,7 +67,7 @@ public static partial class RecordCodec
     internal static ImmutableArray<CapturedChange> ReadChanges(
         ref WireReader from, ReadOnlyMemory<byte> source, Value? current)
     {
-        var changes = ImmutableArray.CreateBuilder<CapturedChange>();
+        var changes = ImmutableArray.CreateBuilder<CapturedChange>(1);
         Value? previous = null;
         for (var left = from.Count(MaxChanges); left > 0 && !from.Failed; left--)
         {
@@ -135,10 +135,10 @@ public static partial class RecordCodec
         WireWriter to, ImmutableArray<CapturedChange> changes, ImmutableArray<Sibling> siblings)
     {
         if (changes.IsEmpty) return;
-        var body = new WireWriter((64 * changes.Length) + (int)changes.Sum(static change => change.Bytes));
-        WriteChanges(body, changes, CurrentImage(siblings));
         to.Count(ChangesMarker);
-        to.Bytes(body.Written);
+        var start = to.Length;
+        WriteChanges(to, changes, CurrentImage(siblings));
+        to.PrefixWithLength(start);
     }
 
     // Returns the encoded changes, which can be decoded only together with the siblings that follow them.
@@ -177,7 +177,7 @@ public static partial class RecordCodec
         for (var left = from.Count(MaxChanges); left > 0 && !from.Failed; left--)
         {
             var log = ReadLog(ref from);
-            if (logs?.Contains(log) != true) (logs ??= []).Add(log);
+            if (logs?.Contains(log) != true) (logs ??= new(1)).Add(log);
             from.Number();
             from.Number();
             var flags = from.Byte();

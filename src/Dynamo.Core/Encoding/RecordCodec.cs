@@ -32,10 +32,13 @@ public static partial class RecordCodec
     private const byte Tombstone = 0, Plain = 1, Expiring = 2, Expired = 3;
 
     /// <summary>Appends a version vector.</summary>
-    public static void Write(WireWriter to, VersionVector vector)
+    public static void Write(WireWriter to, VersionVector vector) => Write(to, vector.Ranges);
+
+    /// <summary>Appends the ranges of a version vector.</summary>
+    internal static void Write(WireWriter to, ReadOnlySpan<DotRange> ranges)
     {
         var nodes = default(NodeTable);
-        Write(to, vector, ref nodes);
+        Write(to, ranges, ref nodes);
     }
 
     /// <summary>Appends a record.</summary>
@@ -56,7 +59,7 @@ public static partial class RecordCodec
         var nodes = default(NodeTable);
         WriteIntent(to, record.Intent);
         WritePending(to, record.Changes, record.Siblings);
-        Write(to, record.Clock, ref nodes);
+        Write(to, record.Clock.Ranges, ref nodes);
         Write(to, record.Siblings, ref nodes);
     }
 
@@ -200,6 +203,16 @@ public static partial class RecordCodec
     /// <summary>Returns whether a valid encoded record has an empty clock.</summary>
     internal static bool IsEmptyRecord(byte[]? bytes) => new WireReader(bytes).Number() == 0;
 
+    /// <inheritdoc cref="Record.OnlyDot"/>
+    internal static (ulong Generation, ulong Counter)? OnlyDotOf(ReadOnlySpan<byte> record)
+    {
+        var from = new WireReader(record);
+        SkipRanges(ref from);
+        if (from.Number() != 1) return null;
+        SkipNode(ref from);
+        return (from.Fixed64(), from.Number());
+    }
+
     private static void Read(
         ref WireReader from, byte[] source, out VersionVector clock, out ImmutableArray<Sibling> siblings,
         out Intent? intent, out ImmutableArray<CapturedChange> changes)
@@ -284,10 +297,10 @@ public static partial class RecordCodec
         return from.Bytes(MaxBodyBytes);
     }
 
-    private static void Write(WireWriter to, VersionVector vector, ref NodeTable nodes)
+    private static void Write(WireWriter to, ReadOnlySpan<DotRange> ranges, ref NodeTable nodes)
     {
-        to.Count(vector.Ranges.Length);
-        foreach (ref readonly var range in vector.Ranges)
+        to.Count(ranges.Length);
+        foreach (ref readonly var range in ranges)
         {
             nodes.Write(to, range.Replica.Node);
             to.Fixed64(range.Replica.Generation);
@@ -395,23 +408,37 @@ public static partial class RecordCodec
         var from = new WireReader(bytes);
         var intent = ReadIntent(ref from, bytes);
         var changes = SkipPending(ref from).IsEmpty ? [] : record.Changes;
-        var start = from.Position;
-        SkipRanges(ref from);
-        var siblings = from.Count(MaxSiblings);
-        var to = new WireWriter(from.Position - start + (siblings * 2 * MinSiblingBytes));
+        var to = new WireWriter();
         WriteIntent(to, WithoutPayload(intent));
         if (!changes.IsEmpty) WritePending(to, [.. changes.Select(static c => c with { Old = null, New = null })], []);
-        to.Raw(bytes.AsSpan(start, from.Position - start));
+        WriteOutline(to, from.Rest);
+        return OfBytes(to.ToArray());
+    }
+
+    /// <summary>Encodes the version metadata of a consistent row without an intent or changes; otherwise null.</summary>
+    internal static byte[]? OutlineOfConsistent(ReadOnlySpan<byte> record, WireWriter scratch)
+    {
+        if (HasIntent(record) || HasChanges(record) || OnlyDotOf(record) is not { Generation: 0 }) return null;
+        scratch.Clear();
+        WriteOutline(scratch, record);
+        return scratch.ToArray();
+    }
+
+    // The bytes start with the clock.
+    private static void WriteOutline(WireWriter to, ReadOnlySpan<byte> bytes)
+    {
+        var from = new WireReader(bytes);
+        SkipRanges(ref from);
+        var siblings = from.Count(MaxSiblings);
+        to.Raw(bytes[..from.Position]);
         for (; siblings > 0 && !from.Failed; siblings--)
         {
             var begin = from.Position;
             SkipDot(ref from);
             from.Number();
             var isValue = ReadKind(ref from, out _) is Plain or Expiring;
-            to.Raw(bytes.AsSpan(begin, from.Position - begin));
+            to.Raw(bytes[begin..from.Position]);
             if (isValue) WriteIndexFieldsOnly(to, ref from);
         }
-
-        return OfBytes(to.ToArray());
     }
 }

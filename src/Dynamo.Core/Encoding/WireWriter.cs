@@ -115,6 +115,17 @@ public sealed class WireWriter
         _length += Encoding.UTF8.GetBytes(value, _buffer.AsSpan(_length));
     }
 
+    /// <summary>Turns everything written from an offset on into length-prefixed bytes.</summary>
+    internal void PrefixWithLength(int start)
+    {
+        var (end, length) = (_length, _length - start);
+        Count(length);
+        Span<byte> prefix = stackalloc byte[_length - end];
+        Written[end..].CopyTo(prefix);
+        _buffer.AsSpan(start, length).CopyTo(_buffer.AsSpan(start + prefix.Length));
+        prefix.CopyTo(_buffer.AsSpan(start));
+    }
+
     private void Reserve(int more)
     {
         if (_length + more <= _buffer.Length) return;

@@ -85,13 +85,17 @@ public sealed class ContextCodec
     internal static ContextCodec For(string clusterId) => new(System.Text.Encoding.ASCII.GetBytes(clusterId));
 
     /// <summary>Encodes a context as a token that is valid only for <paramref name="key"/>.</summary>
-    public byte[] Encode(Key key, CausalContext context)
+    public byte[] Encode(Key key, CausalContext context) =>
+        Encode(key, context.Vector.Ranges, context.FastestReplica, context.Timestamp);
+
+    /// <summary>Encodes a context from its parts.</summary>
+    internal byte[] Encode(Key key, ReadOnlySpan<DotRange> ranges, NodeId fastestReplica = default, long timestamp = 0)
     {
         var body = t_scratch ??= new WireWriter();
         body.Clear();
-        body.Text(context.FastestReplica.Name);
-        body.Signed(context.Timestamp);
-        RecordCodec.Write(body, context.Vector);
+        body.Text(fastestReplica.Name);
+        body.Signed(timestamp);
+        RecordCodec.Write(body, ranges);
         return Seal(key, body.Written);
     }
 

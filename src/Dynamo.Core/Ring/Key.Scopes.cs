@@ -19,9 +19,8 @@ public sealed partial class Key
     /// <summary>Returns the part of a key in this scope that the bounds of a range refer to.</summary>
     internal ReadOnlySpan<byte> PlaceOf(Key key) => IsBucketScope ? key.Name : key.SortKey;
 
-    /// <summary>Returns an exclusive scan bound that precedes the keys of this scope from a place on.</summary>
-    internal Key LowerBound(ReadOnlySpan<byte> from) =>
-        BoundAt(IsBucketScope && from.IsEmpty ? [0, 0] : from).Predecessor();
+    /// <summary>Returns the inclusive bound of the keys of this scope from a place on.</summary>
+    internal Key LowerBound(ReadOnlySpan<byte> from) => BoundAt(IsBucketScope && from.IsEmpty ? [0, 0] : from);
 
     /// <summary>Returns the exclusive scan bound at a place or at the scope's end, or null for the bucket's end.</summary>
     internal Key? UpperBound(ReadOnlyMemory<byte>? to) =>

@@ -80,10 +80,11 @@ public sealed partial class Key
         new(Bucket, _bucketUtf8, [.. HashedPart(_name), Separator, .. sortKey], Position);
 
     /// <summary>Returns a scan bound that follows every lower key of the bucket, and precedes this one.</summary>
-    internal Key Predecessor()
+    /// <param name="length">The bound's length. A shorter bound may miss longer keys that start with it.</param>
+    internal Key Predecessor(int length = MaxNameBytes)
     {
         if (_name[^1] == 0) return new Key(Bucket, _bucketUtf8, _name[..^1], Position);
-        var name = new byte[MaxNameBytes];
+        var name = new byte[Math.Min(length, MaxNameBytes)];
         name.AsSpan().Fill(byte.MaxValue);
         _name.CopyTo(name, 0);
         name[_name.Length - 1]--;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 using System.Globalization;
 using System.Numerics;
 
@@ -88,9 +89,9 @@ public sealed class Ring
         Span<int> indexes = stackalloc int[Math.Min(count, 64)];
         if (count > 64) indexes = new int[Math.Min(count, _nodes.Length)];
         var found = PreferenceList(partition, indexes);
-        var builder = ImmutableArray.CreateBuilder<NodeId>(found);
-        for (var i = 0; i < found; i++) builder.Add(_nodes[indexes[i]]);
-        return builder.MoveToImmutable();
+        var nodes = new NodeId[found];
+        for (var i = 0; i < found; i++) nodes[i] = _nodes[indexes[i]];
+        return ImmutableCollectionsMarshal.AsImmutableArray(nodes);
     }
 
     /// <summary>Returns the number of partitions that a node owns.</summary>

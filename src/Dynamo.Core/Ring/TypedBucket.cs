@@ -36,6 +36,11 @@ public static partial class TypedBucket
     private const byte TableTypeByte = 0xFC;
     private const char Mark = '\uDFFF';
 
+    // Each request looks up its type several times. Threads share this cache as they do that of InternedName.
+    private static readonly TypeNames?[] RecentTypes = new TypeNames?[61];
+
+    private static ReadOnlySpan<byte> TablePrefix => [MarkByte, TableTypeByte, MarkByte];
+
     /// <summary>Validates the name of a bucket type.</summary>
     internal static DynamoError? ValidateType(string? type)
     {
@@ -71,13 +76,13 @@ public static partial class TypedBucket
         Encode(type, bucket, out var name) is { } error ? throw new ArgumentException(error.Message) : name;
 
     /// <summary>Returns the encoded name of a type itself, used for its properties and to list its buckets.</summary>
-    public static string OfType(string type) => $"{Mark}{type}{Mark}";
+    public static string OfType(string type) => NamesOf(type).Prefix;
 
     /// <summary>Returns whether an encoded name starts with a type.</summary>
     public static bool IsTyped(string name) => name.Length > 0 && name[0] == Mark;
 
     /// <summary>Returns the type of an encoded name.</summary>
-    public static string TypeOf(string name) => IsTyped(name) ? TypePart(name)[1..^1].ToString() : Default;
+    public static string TypeOf(string name) => IsTyped(name) ? NamesOf(TypePart(name)[1..^1]).Type : Default;
 
     /// <summary>Returns the bucket without its type, or "" for a type itself.</summary>
     /// <remarks>A <see cref="SortedBucket"/> keeps its marker, so that <see cref="Name"/> restores the name.</remarks>
@@ -99,7 +104,7 @@ public static partial class TypedBucket
         : IsTyped(name) ? $"{TypeOf(name)}/{BucketOf(name)}" : name;
 
     /// <summary>Returns the name of the property entry whose presence marks a type as active.</summary>
-    public static string ActivationOf(string type) => $"{OfType(type)}{Mark}";
+    public static string ActivationOf(string type) => NamesOf(type).Activation;
 
     /// <summary>Returns whether an encoded name denotes a type itself.</summary>
     internal static bool IsType(string name) => IsTyped(name) && TypePart(name).Length == name.Length;
@@ -114,6 +119,9 @@ public static partial class TypedBucket
     /// <summary>Returns the <see cref="OfType"/> prefix of a typed name.</summary>
     internal static ReadOnlySpan<char> TypePart(string name) => name.AsSpan(0, name.IndexOf(Mark, 1) + 1);
 
+    /// <inheritdoc cref="TypePart"/>
+    internal static string PrefixOf(string name) => TypePart(name) is [_, .. var type, _] ? NamesOf(type).Prefix : "";
+
     /// <summary>Returns the byte encoding of any bucket name.</summary>
     internal static byte[] Utf8(string name)
     {
@@ -121,10 +129,18 @@ public static partial class TypedBucket
         if (!IsTyped(name)) return Encoding.UTF8.GetBytes(name);
         var type = TypePart(name)[1..^1];
         var rest = name.AsSpan(type.Length + 2);
-        if (rest is [SortedBucket.Mark, ..])
-            return [.. Utf8(TypePart(name).ToString()), SortedBucket.MarkByte, .. Encoding.UTF8.GetBytes(rest[1..].ToString())];
+        if (rest is [SortedBucket.Mark, .. var sorted])
+        {
+            var prefix = type is TableTypeName ? TablePrefix : Utf8(NamesOf(type).Prefix);
+            var utf8 = new byte[prefix.Length + 1 + Encoding.UTF8.GetByteCount(sorted)];
+            prefix.CopyTo(utf8);
+            utf8[prefix.Length] = SortedBucket.MarkByte;
+            Encoding.UTF8.GetBytes(sorted, utf8.AsSpan(prefix.Length + 1));
+            return utf8;
+        }
+
         if (type is TableTypeName)
-            return [MarkByte, TableTypeByte, MarkByte, .. rest is [Mark] ? [MarkByte] : Utf8(rest.ToString())];
+            return [.. TablePrefix, .. rest is [Mark] ? [MarkByte] : Utf8(rest.ToString())];
         var restBytes = rest is [Mark] ? 1 : Encoding.UTF8.GetByteCount(rest);
         var bytes = new byte[2 + Encoding.UTF8.GetByteCount(type) + restBytes];
         bytes.AsSpan().Fill(MarkByte);
@@ -157,4 +173,14 @@ public static partial class TypedBucket
     private static string? ReadWithoutDataMarker(ReadOnlySpan<byte> utf8) =>
         SortedBucket.Is(utf8) ? null
         : utf8[0] == MarkByte ? Read(utf8) : Utf8Encoding.IsValid(utf8) ? Encoding.UTF8.GetString(utf8) : null;
+
+    private static TypeNames NamesOf(ReadOnlySpan<char> type)
+    {
+        ref var slot = ref RecentTypes[(type.IsEmpty ? 0 : (type.Length * 7) + type[0] + type[^1]) % RecentTypes.Length];
+        if (slot is { } known && type.SequenceEqual(known.Type)) return known;
+        var names = new TypeNames(type.ToString(), $"{Mark}{type}{Mark}", $"{Mark}{type}{Mark}{Mark}");
+        return type.Length <= MaxSentTypeBytes ? slot = names : names;
+    }
+
+    private sealed record TypeNames(string Type, string Prefix, string Activation);
 }

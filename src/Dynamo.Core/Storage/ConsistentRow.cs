@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 
 namespace Dynamo.Core;
 
@@ -44,7 +45,7 @@ internal readonly record struct ConsistentRow(Ballot Promised, Ballot Accepted, 
     public static Record Vacancy(Ballot ballot) => RecordOf(new Sibling(DotOf(ballot.Value), 0, null));
 
     /// <summary>Returns the version of a record's value or tombstone, or 0 if it is empty.</summary>
-    public static long VersionOf(Record record) => record.Siblings is [var only] ? (long)only.Dot.Counter : 0;
+    public static long VersionOf(Record record) => (long)(record.OnlyDot?.Counter ?? 0);
 
     /// <summary>Returns whether a record belongs to a consistent bucket.</summary>
     public static bool Is(Record record) => record.Siblings is [var only] && IsVersion(only.Dot);
@@ -62,7 +63,7 @@ internal readonly record struct ConsistentRow(Ballot Promised, Ballot Accepted, 
     public static ConsistentRow Accept(Ballot ballot, Record record) => new(ballot.Next(), ballot, record);
 
     /// <summary>Decodes a stored row. A missing row and an ordinary one both count as none.</summary>
-    public static ConsistentRow Of(StoredRecord? stored) => stored is null || !Is(stored.Record) ? None
+    public static ConsistentRow Of(StoredRecord? stored) => stored?.Record.OnlyDot is not { Generation: 0 } ? None
         : new(new((long)stored.Generation), new((long)stored.Floor), stored.Floor == 0 ? Record.Empty : stored.Record);
 
     /// <summary>Returns a record's value, or null if it is empty, deleted or expired.</summary>
@@ -86,13 +87,13 @@ internal readonly record struct ConsistentRow(Ballot Promised, Ballot Accepted, 
             if (version != 0) lastWrites.Add(DotRange.Of(new Dot(voter.Replica, version)));
         }
 
-        return RecordOf(sibling, [.. lastWrites]);
+        return RecordOf(sibling, CollectionsMarshal.AsSpan(lastWrites));
     }
 
     public static Record RecordOf(Sibling sibling, params ReadOnlySpan<DotRange> lastWrites)
     {
         // The range of earlier versions lets an index query merge the records of several owners as usual.
-        var clock = VersionVector.Of([new DotRange(Paxos, 1, sibling.Dot.Counter), .. lastWrites]);
+        var clock = VersionVector.Taking([new DotRange(Paxos, 1, sibling.Dot.Counter), .. lastWrites]);
         Invariant.Holds(Record.TryCreate(clock, [sibling], out var record), "A consistent row has a version.");
         return record;
     }

@@ -68,6 +68,11 @@ public sealed class Record : IEquatable<Record>
     /// <summary>Whether the record has no history.</summary>
     public bool IsEmpty => Volatile.Read(ref _clock) is not { } clock ? RecordCodec.IsEmptyRecord(_bytes) : clock.IsEmpty && Rows is null;
 
+    /// <summary>The numbers of the only sibling's dot, or null for any other count. It parses no record.</summary>
+    internal (ulong Generation, ulong Counter)? OnlyDot => Volatile.Read(ref _clock) is null
+        ? RecordCodec.OnlyDotOf(_bytes)
+        : _siblings is [{ Dot: var dot }] ? (dot.Replica.Generation, dot.Counter) : null;
+
     /// <summary>The cached <see cref="RecordCodec"/> encoding, or null. It must not be modified.</summary>
     internal byte[]? Bytes
     {

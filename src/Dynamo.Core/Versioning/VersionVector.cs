@@ -34,12 +34,13 @@ public sealed class VersionVector : IEquatable<VersionVector>
     public bool IsEmpty => _ranges.Length == 0;
 
     /// <summary>Creates a vector from ranges, which may be in any order and may overlap.</summary>
-    public static VersionVector Of(params ReadOnlySpan<DotRange> ranges)
+    public static VersionVector Of(params ReadOnlySpan<DotRange> ranges) => Taking(ranges.ToArray());
+
+    /// <summary>Works like <see cref="Of(ReadOnlySpan{DotRange})"/>, but sorts the array and may keep it.</summary>
+    internal static VersionVector Taking(DotRange[] ranges)
     {
-        if (ranges.Length == 0) return Empty;
-        var sorted = ranges.ToArray();
-        if (sorted.Length > 1) Array.Sort(sorted, static (x, y) => Compare(x, y));
-        return new VersionVector(Coalesce(sorted));
+        if (ranges.Length > 1) Array.Sort(ranges, static (x, y) => Compare(x, y));
+        return ranges.Length == 0 ? Empty : new VersionVector(Coalesce(ranges));
     }
 
     /// <summary>Attempts to wrap ranges without copying. They must be sorted, disjoint and not adjacent.</summary>

@@ -33,6 +33,19 @@ public class RangeReadTests
         Assert.NotNull(Key.Of(key.Bucket, "100%/s").ValidateSorted());
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_long_key_just_below_the_lower_bound_is_left_out(bool isDescending)
+    {
+        var c = new ConsistentCluster(nodes: 3);
+        foreach (var sortKey in (byte[][])[[1, 255, 255, 255, 255, 255, 255], [2], [3]])
+            c.Put(c.Node(0), "v", Partition.WithSortKey(sortKey));
+
+        var items = ReadAll(c, c.Node(0), new SortRange(new byte[] { 2 }, null) { IsDescending = isDescending }, 1);
+        Assert.Equal(isDescending ? [3, 2] : [2, 3], items.Select(static item => (int)item.Key.SortKey[0]));
+    }
+
     [Fact]
     public void Pages_match_a_sorted_list_for_random_bounds_directions_and_limits()
     {

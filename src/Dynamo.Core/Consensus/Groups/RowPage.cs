@@ -8,6 +8,9 @@ namespace Dynamo.Core;
 /// <param name="IsLast">Whether no row follows. Only the last page can be empty.</param>
 internal sealed record RowPage(List<(Key Key, ConsistentRow Row)> Rows, bool IsLast)
 {
+    [ThreadStatic]
+    private static WireWriter? t_scratch;
+
     public Key? LastKey => Rows.Count > 0 ? Rows[^1].Key : null;
 
     /// <summary>Returns the approximate size of rows, in bytes.</summary>
@@ -24,7 +27,8 @@ internal sealed record RowPage(List<(Key Key, ConsistentRow Row)> Rows, bool IsL
     /// </remarks>
     public UInt128 Digest()
     {
-        var content = new WireWriter(capacity: 1 + (Rows.Count * 48));
+        var content = t_scratch ??= new WireWriter();
+        content.Clear();
         content.Bool(IsLast);
         foreach (var (key, row) in Rows)
         {
@@ -33,6 +37,8 @@ internal sealed record RowPage(List<(Key Key, ConsistentRow Row)> Rows, bool IsL
             content.Ballot(row.Accepted);
         }
 
-        return BinaryPrimitives.ReadUInt128LittleEndian(SHA256.HashData(content.Written));
+        Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
+        SHA256.HashData(content.Written, hash);
+        return BinaryPrimitives.ReadUInt128LittleEndian(hash);
     }
 }

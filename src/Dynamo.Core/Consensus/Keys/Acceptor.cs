@@ -162,7 +162,7 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
     private static bool IsChange(ConsistentRow row, Record record)
     {
         var isVacancy = row.Accepted.IsNone && record.Siblings is [{ IsTombstone: true, Timestamp: 0 }];
-        return !isVacancy && !record.HasSameVersions(row.Record);
+        return !isVacancy && (record.OnlyDot != row.Record.OnlyDot || !record.HasSameVersions(row.Record));
     }
 
     // The voting rule of Paxos: never accept a ballot below a promise. The proposer that holds the promise has built

@@ -16,7 +16,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     private static readonly TimeSpan FirstBackoff = TimeSpan.FromMilliseconds(4);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(200);
 
-    private readonly List<PendingOperation> _queue = [];
+    private readonly List<PendingOperation> _queue = new(1);
     private Phase _phase;
     private Instant _sentAt, _phaseDeadline;
     private Instant? _defersUntil;

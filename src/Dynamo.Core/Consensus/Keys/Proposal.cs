@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 
 namespace Dynamo.Core;
 
@@ -44,7 +45,7 @@ internal static class Proposal
             written = tombstone with { Value = operation.Value, ExpiresAt = expiresAt };
 
             // The attempt is recorded before it is sent: from here on, the write cannot be reported as rejected.
-            if (operation.IsWrite) (changer.Attempts ??= []).Add(written);
+            if (operation.IsWrite) (changer.Attempts ??= new(1)).Add(written);
             if (operation.Capture is { } capture) changes = changes.Add(capture, current?.Value, written);
             record = operation.Kind == OperationKind.Lock
                 ? record.WithIntent(Place(operation.Intent!, ballot, written))
@@ -136,8 +137,8 @@ internal static class Proposal
     private static (PendingOperation? Writer, Sibling? Written) FindAdopted(List<PendingOperation> queue, long version)
     {
         foreach (var pending in queue)
-            if (pending.Attempts?.Find(attempt => attempt.Dot.Counter == (ulong)version) is { } adopted)
-                return (pending, adopted);
+            foreach (var attempt in CollectionsMarshal.AsSpan(pending.Attempts))
+                if (attempt.Dot.Counter == (ulong)version) return (pending, attempt);
         return default;
     }
 }

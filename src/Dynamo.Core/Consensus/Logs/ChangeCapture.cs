@@ -17,8 +17,12 @@ internal static class ChangeCapture
         pending.Reaches(MaxPending / 2, MaxPendingBytes / 2);
 
     /// <summary>Returns whether a change of a log up to a version is pending, in the record or a spill row.</summary>
-    public static bool HasUpTo(this ImmutableArray<CapturedChange> pending, LogId log, long version) =>
-        pending.Any(change => change.Log == log && change.Version <= version);
+    public static bool HasUpTo(this ImmutableArray<CapturedChange> pending, LogId log, long version)
+    {
+        foreach (var change in pending)
+            if (change.Log == log && change.Version <= version) return true;
+        return false;
+    }
 
     /// <summary>Removes the changes that the queued operations report as published or spilled.</summary>
     public static ImmutableArray<CapturedChange> Clear(
@@ -88,22 +92,31 @@ internal static class ChangeCapture
         return count == 0 ? null : new PublishChanges(key, log, version, (int)bytes, isUrgent);
     }
 
-    private static bool Reaches(this ImmutableArray<CapturedChange> pending, int count, int bytes) =>
-        pending.Count(static change => !change.IsStub) >= count || pending.Sum(static change => change.Bytes) >= bytes;
+    private static bool Reaches(this ImmutableArray<CapturedChange> pending, int count, int bytes)
+    {
+        var (changes, size) = (0, 0L);
+        foreach (var change in pending) (changes, size) = (changes + (change.IsStub ? 0 : 1), size + change.Bytes);
+        return changes >= count || size >= bytes;
+    }
 
     // A log's changes are in the order of their versions, and only the first can be a stub.
     private static ImmutableArray<CapturedChange> Clear(
         this ImmutableArray<CapturedChange> pending, Capture capture, long version)
     {
         if (!pending.HasUpTo(capture.Log, version)) return pending;
-        var index = pending.TakeWhile(change => change.Log != capture.Log).Count();
+        var index = 0;
+        while (pending[index].Log != capture.Log) index++;
         var first = pending[index];
         if (first.LastVersion > version)
             return capture.LeavesStub ? pending : pending.SetItem(index, first with { Version = version + 1 });
 
-        var rest = pending.RemoveAll(change => change.Log == capture.Log && change.Version <= version);
+        var rest = pending.Length == 1 ? [] : WithoutUpTo(pending, capture.Log, version);
         return capture.LeavesStub
             ? rest.Insert(index, new(first.Log, first.Version, first.Time, null, null) { SpilledThrough = version })
             : rest;
     }
+
+    private static ImmutableArray<CapturedChange> WithoutUpTo(
+        ImmutableArray<CapturedChange> pending, LogId log, long version) =>
+        pending.RemoveAll(change => change.Log == log && change.Version <= version);
 }

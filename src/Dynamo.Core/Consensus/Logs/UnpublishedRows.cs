@@ -40,9 +40,12 @@ internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
     /// <summary>Asks the publishers to publish the changes of a record that has been chosen.</summary>
     public void Announce(Key key, Record chosen, FreshChanges? fresh = null)
     {
-        if (chosen.Changes.IsEmpty) return;
-        foreach (var log in chosen.Changes.Select(static change => change.Log).Distinct())
-            Send(ChangeCapture.Announce(key, chosen, log)! with { Fresh = fresh });
+        for (var i = 0; i < chosen.Changes.Length; i++)
+        {
+            var log = chosen.Changes[i].Log;
+            if (!chosen.Changes[..i].HasUpTo(log, long.MaxValue))
+                Send(ChangeCapture.Announce(key, chosen, log)! with { Fresh = fresh });
+        }
     }
 
     /// <summary>Makes room in a chosen record that is filling up while its log takes nothing.</summary>

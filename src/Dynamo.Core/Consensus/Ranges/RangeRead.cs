@@ -167,8 +167,8 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
                 && (last is null || direction * cut.Key.CompareTo(last) < 0)) last = cut.Key;
         }
 
-        var lists = _replies.Where(static reply => reply.Result != RangeCheckResult.Same)
-            .Select(static reply => reply.Rows.ToDictionary(static row => row.Key, static row => row.Accepted)).ToList();
+        var lists = _replies.FindAll(static reply => reply.Result != RangeCheckResult.Same)
+            .ConvertAll(static reply => reply.Rows.ToDictionary(static row => row.Key, static row => row.Accepted));
         var candidates = lists.Count == 0 ? _page.Rows : WithMissingKeys(lists, direction);
         var rows = ImmutableArray.CreateBuilder<RangeRow>(candidates.Count);
         foreach (var (key, row) in candidates)

@@ -30,7 +30,7 @@ internal static class RangeScan
         var bounds = BoundsOf(scope, range);
         var valueBytes = withValues ? RangeReadRequest.PageBytes : (int?)null;
         var scanned = group.Rows.CheckedScan(
-            store => ScanStore(store, group.Id.Partition, scope, range, limit, valueBytes));
+            store => ScanStore(store, group.Id.Partition, bounds, range.IsDescending, limit, valueBytes));
         if (scanned is null || (range.IsDescending && bounds.Before is null)) return null;
 
         var (rows, bytes) = (new List<(Key Key, ConsistentRow Row)>(scanned.Count), 0L);
@@ -52,16 +52,35 @@ internal static class RangeScan
     /// <summary>Returns a page's stored rows, and one more, which tells whether the page is the last.</summary>
     public static List<(Key Key, StoredRecord? Stored)> ScanStore(
         INodeStore store, PartitionId partition, Key scope, SortRange range, int limit, int? valueBytes) =>
-        range.IsDescending
-            ? Descending(store, partition, BoundsOf(scope, range), limit + 1, valueBytes)
-            : store.ScanBetween(partition, BoundsOf(scope, range), limit + 1, valueBytes);
+        ScanStore(store, partition, BoundsOf(scope, range), range.IsDescending, limit, valueBytes);
 
-    private static RowBounds BoundsOf(Key scope, SortRange range) =>
+    private static List<(Key Key, StoredRecord? Stored)> ScanStore(
+        INodeStore store, PartitionId partition, Bounds bounds, bool isDescending, int limit, int? valueBytes) =>
+        isDescending
+            ? Descending(store, partition, bounds, limit + 1, valueBytes)
+            : Ascending(store, partition, bounds, limit + 1, valueBytes);
+
+    private static Bounds BoundsOf(Key scope, SortRange range) =>
         new(scope.LowerBound(range.From.Span), scope.UpperBound(range.To));
+
+    // A scan's lower bound is exclusive, and the exact one has 4 KiB. A short one rarely lets another key in.
+    private static List<(Key Key, StoredRecord? Stored)> Ascending(
+        INodeStore store, PartitionId partition, Bounds bounds, int limit, int? valueBytes)
+    {
+        var near = bounds.First.Predecessor(bounds.First.Name.Length + 4);
+        var rows = store.ScanBetween(partition, new RowBounds(near, bounds.Before), limit, valueBytes);
+        foreach (var (key, _) in rows)
+        {
+            if (key.CompareTo(bounds.First) < 0 && key.CompareTo(near) > 0)
+                return store.ScanBetween(partition, new(bounds.First.Predecessor(), bounds.Before), limit, valueBytes);
+        }
+
+        return rows;
+    }
 
     // A descending scan may skip corrupt rows, which a voter must notice. It therefore only finds the page's lowest key.
     private static List<(Key Key, StoredRecord? Stored)> Descending(
-        INodeStore store, PartitionId partition, RowBounds bounds, int limit, int? valueBytes)
+        INodeStore store, PartitionId partition, Bounds bounds, int limit, int? valueBytes)
     {
         if (bounds.Before is not { } before) return [];
         var found = 0;
@@ -74,9 +93,16 @@ internal static class RangeScan
             before = keys[^1].Key;
         }
 
-        var covered = found < limit ? bounds : bounds with { After = before.Predecessor() };
-        var rows = store.ScanBetween(partition, covered, int.MaxValue, valueBytes);
+        var covered = found < limit ? bounds : bounds with { First = before };
+        var rows = Ascending(store, partition, covered, int.MaxValue, valueBytes);
         rows.Reverse();
         return rows;
+    }
+
+    // The keys of a bucket from the first on, up to an exclusive bound or the bucket's end.
+    private readonly record struct Bounds(Key First, Key? Before)
+    {
+        public bool Contains(Key key) => key.Name.SequenceCompareTo(First.Name) >= 0
+            && (Before is null || key.Name.SequenceCompareTo(Before.Name) < 0);
     }
 }

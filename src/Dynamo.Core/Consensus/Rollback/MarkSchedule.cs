@@ -34,7 +34,8 @@ internal sealed class MarkSchedule
             _turnsLeft = peers.Length > MaxPromptPeers ? peers.Length : 0;
             if (_turnsLeft == 0) due.UnionWith(peers);
             else _turnAt = Instant.Min(_turnAt, node.Now + TurnInterval);
-            foreach (var report in _changed.Values) due.UnionWith(WitnessesOf(report, node));
+            foreach (var report in _changed.Values)
+                if (!AreAllDue(report, due, node)) due.UnionWith(WitnessesOf(report, node));
             _changed.Clear();
             _promptAt = Instant.Never;
         }
@@ -45,6 +46,14 @@ internal sealed class MarkSchedule
         _turn = (_turn + 1) % peers.Length;
         due.Add(PeersAfterSelf(node).ElementAt(_turn));
         return due;
+    }
+
+    // In a small cluster every peer is due, and only a node that has left it can be another witness.
+    private bool AreAllDue(GroupReport report, SortedSet<NodeId> due, ConsensusNode node)
+    {
+        foreach (var voter in report.Configuration.Voters)
+            if (voter.Node != node.Self && !due.Contains(voter.Node)) return false;
+        return _turnsLeft == 0 && report.Role == GroupRole.Active;
     }
 
     // Other peers stand in for voters that are down, so that a single further failure cannot hide a rollback.

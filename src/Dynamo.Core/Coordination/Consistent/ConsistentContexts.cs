@@ -21,8 +21,9 @@ internal static class ConsistentContexts
 
     /// <summary>Returns the context of a value's version, or that of an absent key if the version is null.</summary>
     /// <remarks>The context of an absent key names no version, so it stays valid when the tombstone is reaped.</remarks>
-    public static byte[] ContextOf(this CoordinatingNode node, Key key, Dot? version) => node.Contexts.Encode(
-        key, version is { } dot ? new CausalContext(VersionVector.Of(DotRange.Of(dot))) : CausalContext.Empty);
+    public static byte[] ContextOf(this CoordinatingNode node, Key key, Dot? version) => version is { } dot
+            ? node.Contexts.Encode(key, [DotRange.Of(dot)])
+            : node.Contexts.Encode(key, CausalContext.Empty);
 
     /// <summary>Returns the <see cref="Found"/> or <see cref="NotFound"/> for a key's committed record.</summary>
     public static Outcome OutcomeOf(this CoordinatingNode node, Key key, Record record, bool includeRecord = false)

@@ -26,7 +26,7 @@ internal sealed class VoterCall(
     private readonly List<(NodeId Voter, ConsistentOperation Operation)> _candidates = [];
 
     // The nodes that the current pass includes, whether or not they have been called yet.
-    private List<NodeId> _included = [];
+    private List<NodeId> _included = null!;
     private State _state;
     private NodeId _voter;
     private ulong _sequence;
@@ -91,7 +91,9 @@ internal sealed class VoterCall(
     {
         var view = Node.View!;
         var owners = GroupOwners.Of(view, key);
-        List<NodeId> reachable = [.. owners.Where(view.IsReachable)];
+        var reachable = new List<NodeId>(owners.Length);
+        foreach (var owner in owners)
+            if (view.IsReachable(owner)) reachable.Add(owner);
         _owners = owners.Length;
         _reachableOwners = reachable.Count;
         _mayReachMajority = reachable.Count >= Majority;
