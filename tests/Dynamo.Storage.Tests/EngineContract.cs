@@ -46,7 +46,7 @@ public abstract class EngineContract : IDisposable
         foreach (var first in (int[])[0, 100])
         {
             byte[][] terms = [.. Enumerable.Range(first, count).Select(i => Enumerable.Repeat((byte)i, termBytes).ToArray())];
-            var stored = Siblings((ulong)first + 1, (IndexedValue.Create(terms, new byte[payloadBytes]), 0));
+            var stored = Siblings((ulong)first + 1, (IndexedValue.Create([.. terms], new byte[payloadBytes]), 0));
             Engine.Store(Put(key, stored));
 
             Assert.Equal(terms, Engine.ScanIndex(range, 100).Select(static row => row.Place.Term.ToArray()));

@@ -120,22 +120,16 @@ public sealed class MemtableTests : IDisposable
     [Fact]
     public void The_keys_that_remain_after_a_flush_share_few_pages()
     {
-        var (table, random) = (new LoggedRowTable(), new Random(1));
+        var entries = new PackedList();
+        var (table, random) = (new LoggedRowTable(entries), new Random(1));
         RecordRow[] ids =
             [.. Enumerable.Range(0, 20_000).Select(static i => new RecordRow(P0, Key.Of("b", $"{i:00000}")))];
         foreach (var id in ids) table.Put(id, RandomRow(random));
         foreach (var (index, id) in ids.Index())
             if (index % 100 != 0) table.Remove(id);
 
-        var (pages, keys) = (0, new List<Key>());
-        for (; keys.Count < 200 && pages < 200; pages++)
-        {
-            var rest = new KeyRange(null, keys.LastOrDefault());
-            keys.AddRange(table.CopyStartOf(P0, rest).In(P0, rest).Select(static entry => entry.Id.Key));
-        }
-
-        Assert.Equal(200, keys.Count);
-        Assert.InRange(pages, 1, 4);
+        Assert.Equal(200, table.From(P0, null).Count());
+        Assert.InRange(entries.From(default).Last().Page + 1, 1, 4);
     }
 
     private void AssertScans(Memtable memtable, SortedDictionary<RecordRow, LoggedRow> model, RecordRow at, int limit)

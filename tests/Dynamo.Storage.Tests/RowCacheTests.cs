@@ -12,9 +12,9 @@ public sealed class RowCacheTests
         var cache = new RowCache(1 << 20);
         Assert.Null(cache.Read(At(1)));
         cache.Commit([(At(1), Row(7)), (At(2), Row(8))]);
-        Assert.Equal((7UL, 8UL), (cache.Read(At(1))!.Floor, cache.Read(At(2))!.Floor));
+        Assert.Equal((7UL, 8UL), (cache.Read(At(1))!.Value.Floor, cache.Read(At(2))!.Value.Floor));
         cache.Commit([(At(1), Row(9)), (At(2), null)]);
-        Assert.Equal(9UL, cache.Read(At(1))!.Floor);
+        Assert.Equal(9UL, cache.Read(At(1))!.Value.Floor);
         Assert.Null(cache.Read(At(2)));
         cache.Clear();
         Assert.Null(cache.Read(At(1)));
@@ -30,7 +30,7 @@ public sealed class RowCacheTests
         Assert.Null(cache.Read(At(1)));
         before = cache.Commits;
         cache.AddRead(At(1), Row(7), before);
-        Assert.Equal(7UL, cache.Read(At(1))!.Floor);
+        Assert.Equal(7UL, cache.Read(At(1))!.Value.Floor);
         // Rows share the stamps of their changes by hash, so a few unchanged ones may be rejected too.
         cache.Commit([(At(2), Row(1))]);
         foreach (var i in Enumerable.Range(10, 50)) cache.AddRead(At(i), Row(7), before);
@@ -39,6 +39,25 @@ public sealed class RowCacheTests
         cache.Clear();
         cache.AddRead(At(1), Row(7), before);
         Assert.Null(cache.Read(At(1)));
+    }
+
+    [Fact]
+    public void Only_a_consistent_row_is_read_without_its_value()
+    {
+        var value = new Value { Body = new byte[1000] };
+        var consistent = ConsistentRow.RecordOf(new Sibling(ConsistentRow.DotOf(7), 1, value));
+        var dot = new Dot(new ReplicaId(new NodeId("node1"), Generation: 1), 7);
+        var ordinary = Core.Record.Empty.Put(VersionVector.Empty, new Sibling(dot, 1, value), DotRange.Of(dot));
+        var cache = new RowCache(1 << 20);
+        cache.Commit([
+            (At(1), PackedRow.Of(new StoredRecord(consistent, 9, 8), RowKind.Plain)),
+            (At(2), PackedRow.Of(new StoredRecord(ordinary, 9, 8), RowKind.Plain))]);
+
+        var outline = cache.Read(At(1), mayOmitValue: true)!.Value;
+        Assert.True(outline.IsOutline);
+        Assert.Equal(new StoredRecord(RecordCodec.OutlineOf(consistent), 9, 8), outline.Stored());
+        Assert.Equal(consistent, cache.Read(At(1))?.Stored().Record);
+        Assert.Equal(ordinary, cache.Read(At(2), mayOmitValue: true)?.Stored().Record);
     }
 
     [Fact]
@@ -64,8 +83,8 @@ public sealed class RowCacheTests
         cache.Commit([(At(1), Row(1) with { Body = [1, 2, 3] })]);
         var read = cache.Read(At(1))!;
         cache.Commit([(At(1), Row(2) with { Body = [4, 5, 6] })]);
-        Assert.Equal([1, 2, 3], read.Body);
-        Assert.Equal([4, 5, 6], cache.Read(At(1))!.Body);
+        Assert.Equal([1, 2, 3], read?.Body);
+        Assert.Equal([4, 5, 6], cache.Read(At(1))!.Value.Body);
     }
 
     [Fact]
@@ -77,7 +96,7 @@ public sealed class RowCacheTests
             new(new PartitionId(0), Key.Of("ab", "c")), new(new PartitionId(1), Key.Of("ab", "c")), new(new PartitionId(0), Key.Of("a", "bc")),
         ];
         cache.Commit([.. rows.Select(static (where, i) => (where, (PackedRow?)Row(i)))]);
-        Assert.Equal([0, 1, 2], rows.Select(where => cache.Read(where)!.Floor));
+        Assert.Equal([0, 1, 2], rows.Select(where => cache.Read(where)!.Value.Floor));
     }
 
     [Fact]
@@ -93,7 +112,7 @@ public sealed class RowCacheTests
             bytes += body.Length;
         }
 
-        for (var i = 0; i < rows.Count; i++) Assert.Equal((rows[i].Floor, true), (cache.Read(At(i))!.Floor, cache.Read(At(i))!.Body.AsSpan().SequenceEqual(rows[i].Body)));
+        for (var i = 0; i < rows.Count; i++) Assert.Equal((rows[i].Floor, true), (cache.Read(At(i))!.Value.Floor, cache.Read(At(i))!.Value.Body.AsSpan().SequenceEqual(rows[i].Body)));
     }
 
     // Compared with a dictionary that evicts nothing: the cache may miss a row, but must never return a stale one.
@@ -117,9 +136,9 @@ public sealed class RowCacheTests
             else if (act < 45)
             {
                 reads++;
-                var (peeked, read) = (cache.Peek(where), cache.Read(where));
-                Assert.Equal(peeked is null, read is null);
-                if (read is null) continue;
+                var (peeked, found) = (cache.Peek(where), cache.Read(where));
+                Assert.Equal(peeked is null, found is null);
+                if (found is not { } read) continue;
                 hits++;
                 var expected = model[where];
                 Assert.Equal((expected.Generation, expected.Floor, expected.Kind), (read.Generation, read.Floor, read.Kind));
@@ -137,7 +156,7 @@ public sealed class RowCacheTests
             {
                 // Half of the reads start before a concurrent commit.
                 var commits = cache.Commits;
-                var row = model.GetValueOrDefault(where) ?? RandomRow();
+                var row = model.TryGetValue(where, out var known) ? known : RandomRow();
                 if (random.Next(2) == 0)
                 {
                     cache.Commit([(where, null)]);

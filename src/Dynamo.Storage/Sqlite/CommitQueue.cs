@@ -201,7 +201,7 @@ internal readonly record struct QueuedWrite(
     public static long SizeOf(IReadOnlyList<StoreChange> changes)
     {
         var bytes = 0L;
-        foreach (var change in changes)
+        foreach (var change in changes.Each())
         {
             bytes += change switch
             {

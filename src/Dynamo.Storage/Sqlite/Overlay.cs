@@ -21,7 +21,7 @@ internal sealed class Overlay(HintCounts counts, Func<HintRow, ulong?> stampInDa
     /// <summary>Adds the changes of a write.</summary>
     public void Push(long write, IReadOnlyList<StoreChange> changes)
     {
-        foreach (var change in changes)
+        foreach (var change in changes.Each())
         {
             switch (change)
             {
@@ -67,7 +67,7 @@ internal sealed class Overlay(HintCounts counts, Func<HintRow, ulong?> stampInDa
     /// <summary>Removes changes up to the given write, after they have committed or failed.</summary>
     public void Settle(IReadOnlyList<StoreChange> changes, long upToWrite)
     {
-        foreach (var change in changes)
+        foreach (var change in changes.Each())
         {
             switch (change)
             {
@@ -178,6 +178,9 @@ internal delegate bool MergeRow<TItem, TResult>(
 /// <summary>A page of a scan: rows of the database and pending changes, merged in key order.</summary>
 internal static class MergedPage
 {
+    /// <summary>The initial capacity of a page that is not empty.</summary>
+    public const int FirstCapacity = 16;
+
     /// <summary>Returns the pending changes of one partition or hint owner within a range, in key order.</summary>
     public static List<(Key Key, Pending Pending)> Select<TRow>(
         PendingChanges<TRow> changes, Func<TRow, Key?> keyIfSelected, KeyRange range)
@@ -231,6 +234,7 @@ internal static class MergedPage
             if (merge(key, order <= 0, order <= 0 ? row.Current.Item : default!,
                     order >= 0 ? pending[next].Pending : null, out var result))
             {
+                if (page.Count == 0) page.Capacity = Math.Min(limit, FirstCapacity);
                 page.Add(result);
                 bytes += bytesOf?.Invoke(result) ?? 0;
                 if (bytes >= maxBytes) return page;

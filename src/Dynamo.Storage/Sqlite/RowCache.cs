@@ -1,4 +1,5 @@
 using System.Numerics;
+using Dynamo.Core;
 
 namespace Dynamo.Storage;
 
@@ -61,7 +62,10 @@ internal sealed class RowCache
     }
 
     /// <summary>Returns a copy of a row, or null if it is not cached. Counts a hit or miss.</summary>
-    public PackedRow? Read(RecordRow id) => ShardOf(id, out var hash).Read(hash, id);
+    /// <param name="id">The row.</param>
+    /// <param name="mayOmitValue">Whether the version metadata of a consistent row is enough.</param>
+    public PackedRow? Read(RecordRow id, bool mayOmitValue = false) =>
+        ShardOf(id, out var hash).Read(hash, id, mayOmitValue);
 
     /// <summary>Returns the summary of a row, or null if it is not cached.</summary>
     public RowSummary? Peek(RecordRow id) => ShardOf(id, out var hash).Peek(hash, id);
@@ -97,6 +101,7 @@ internal sealed class RowCache
     private sealed class Shard(RowCache cache, int slabBytes)
     {
         private readonly Lock _lock = new();
+        private readonly WireWriter _scratch = new();
         private RowSlab _young = new(slabBytes), _old = new(slabBytes);
 
         // The latest commit of any row with the same hash bits. A cold read outlasts several commits of other rows.
@@ -111,7 +116,7 @@ internal sealed class RowCache
             }
         }
 
-        public PackedRow? Read(uint hash, RecordRow id)
+        public PackedRow? Read(uint hash, RecordRow id, bool mayOmitValue)
         {
             lock (_lock)
             {
@@ -119,7 +124,7 @@ internal sealed class RowCache
                 if (offset >= 0)
                 {
                     _hits++;
-                    return _young.Read(offset);
+                    return _young.Read(offset, mayOmitValue ? _scratch : null);
                 }
 
                 offset = _old.Find(hash, id);
@@ -154,8 +159,8 @@ internal sealed class RowCache
             {
                 _changedAt[hash % _changedAt.Length] = cache.Commits;
                 _old.Remove(hash, id);
-                if (row is null) _young.Remove(hash, id);
-                else Put(hash, id, row);
+                if (row is { } current) Put(hash, id, current);
+                else _young.Remove(hash, id);
             }
         }
 

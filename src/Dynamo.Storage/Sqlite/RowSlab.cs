@@ -51,10 +51,17 @@ internal sealed class RowSlab(int capacity)
         return -1;
     }
 
-    public PackedRow Read(int offset)
+    /// <summary>Returns a copy of a row. With a scratch buffer, it may omit the value of a consistent row.</summary>
+    public PackedRow Read(int offset, WireWriter? scratch = null)
     {
         ref readonly var header = ref HeaderAt(offset);
-        return new PackedRow(BytesAt(BodyOffset(offset), header.BodyBytes).ToArray(), header.Generation, header.Floor, (RowKind)header.Kind);
+        var body = BytesAt(BodyOffset(offset), header.BodyBytes);
+        var outline = scratch is not null && body.Length > LargeBodies.MaxInlineBytes
+            ? RecordCodec.OutlineOfConsistent(body, scratch) : null;
+        return new PackedRow(outline ?? Copy.Of(body), header.Generation, header.Floor, (RowKind)header.Kind)
+        {
+            IsOutline = outline is not null,
+        };
     }
 
     /// <summary>Returns the summary of the row at an offset.</summary>

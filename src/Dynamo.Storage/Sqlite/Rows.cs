@@ -165,7 +165,7 @@ internal enum RowKind
 /// <param name="Generation">See <see cref="StoredRecord.Generation"/>.</param>
 /// <param name="Floor">See <see cref="StoredRecord.Floor"/>.</param>
 /// <param name="Kind">Whether the row is plain, deleted or indexed.</param>
-internal sealed record PackedRow(byte[] Body, ulong Generation, ulong Floor, RowKind Kind)
+internal readonly record struct PackedRow(byte[] Body, ulong Generation, ulong Floor, RowKind Kind)
 {
     /// <summary>Packs a record, sharing its bytes.</summary>
     public static PackedRow Of(StoredRecord stored, RowKind kind) => new(RecordCodec.ToBytes(stored.Record), stored.Generation, stored.Floor, kind);
@@ -180,6 +180,9 @@ internal sealed record PackedRow(byte[] Body, ulong Generation, ulong Floor, Row
         var kind = terms.Count > 0 ? RowKind.Indexed : stored.Record.IsDeleted ? RowKind.Deleted : RowKind.Plain;
         return new PackedRow(body, stored.Generation, stored.Floor, kind);
     }
+
+    /// <summary>Whether the body has only the version metadata. Such a row must not be stored or cached.</summary>
+    public bool IsOutline { get; init; }
 
     public RowSize Size => new(Kind == RowKind.Deleted, Body.Length);
 

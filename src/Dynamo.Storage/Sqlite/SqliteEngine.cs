@@ -187,8 +187,8 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
         if (prefetched?.Find(row, mayBeOutline: longerThan == 0) is { } known) return known;
 
         // ReadRow is a separate method so that its closure is not allocated on a cache hit.
-        var read = Volatile.Read(ref _disposed) == 0 && _cache.Read(row) is { } cached
-            ? new StoreRead(StoreReadStatus.Found, cached.Stored())
+        var read = Volatile.Read(ref _disposed) == 0 && _cache.Read(row, mayOmitValue: longerThan == 0) is { } cached
+            ? new StoreRead(StoreReadStatus.Found, cached.Stored()) { IsOutline = cached.IsOutline }
             : ReadRow(row, longerThan);
         prefetched?.Add(row, read);
         return read;
@@ -306,7 +306,7 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
 
             var (read, found) = _readers.Read(
                 reader => (reader.Record(row.Partition, row.Key, longerThan, _cache.MaxBodyBytes, out var found), found));
-            if (found is not null) _cache.AddRead(row, found, commits);
+            if (found is { } packed) _cache.AddRead(row, packed, commits);
             return read;
         }
         catch (SqliteFailure e)

@@ -96,7 +96,7 @@ internal sealed class TransactionRunner : IDisposable
     {
         var last = batch[^1].Number;
         foreach (var write in batch)
-            foreach (var change in write.Changes)
+            foreach (var change in write.Changes.Each())
                 if (!overlay.IsOverwritten(change, write.Number, last)) _changes.Add(change);
         _unsavedCommits++;
         _schedule.OnWrite(Now);

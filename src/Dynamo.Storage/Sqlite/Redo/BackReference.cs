@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.InteropServices;
 using Dynamo.Core;
 
 namespace Dynamo.Storage;
@@ -34,6 +35,9 @@ internal readonly record struct BackReference(int SourceOffset, int SourceBytes,
             : (previous.Offset, previous.StoredBytes);
         var minLength = Math.Max(MinLength, Math.Max(body.Length, bytes) / MaxRatio);
         if (offset < minOffset || Math.Min(body.Length, bytes) < minLength) return default;
+
+        // Most writes replace the value, which shows without reading the file.
+        if (body.IndexOf(MemoryMarshal.AsBytes([previous.Tail])) < 0) return default;
 
         // The row cache would not do: the write that repairs a corrupt record must not refer to the corrupt bytes.
         var buffer = ArrayPool<byte>.Shared.Rent(bytes);

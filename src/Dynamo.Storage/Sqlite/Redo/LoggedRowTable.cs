@@ -44,7 +44,7 @@ internal sealed class LoggedRowTable(PackedList? entries = null)
         MemoryMarshal.Write(entry, new Header(
             id.Partition.Index, (byte)key.BucketUtf8.Length, (ushort)key.Name.Length, (byte)row.Segment.File.Slot,
             (byte)row.Kind, row.Offset, row.BodyBytes, row.Sum, row.Generation, row.Floor, key.Position,
-            row.Reference));
+            row.Reference, row.Tail));
         key.BucketUtf8.CopyTo(entry[HeaderBytes..]);
         key.Name.CopyTo(entry[(HeaderBytes + key.BucketUtf8.Length)..]);
         terms.Bytes.CopyTo(entry[^terms.Bytes.Length..]);
@@ -66,27 +66,21 @@ internal sealed class LoggedRowTable(PackedList? entries = null)
         _entries.From(PlaceOf(partition, start)).Select(EntryAt);
 
     /// <summary>Returns the entries of a range in ascending order.</summary>
-    public IEnumerable<(RecordRow Id, LoggedRow Row)> In(PartitionId partition, KeyRange range) => range.IsEmpty
-        ? []
-        : From(partition, range.Start)
-            .TakeWhile(entry => entry.Id.Partition == partition && !range.EndsBefore(entry.Id.Key))
-            .Where(entry => range.Contains(entry.Id.Key));
+    public IEnumerable<(RecordRow Id, LoggedRow Row)> In(PartitionId partition, KeyRange range)
+    {
+        if (range.IsEmpty) yield break;
+        foreach (var place in _entries.From(PlaceOf(partition, range.Start)))
+        {
+            var entry = EntryAt(place);
+            if (entry.Id.Partition != partition || range.EndsBefore(entry.Id.Key)) yield break;
+            if (range.Contains(entry.Id.Key)) yield return entry;
+        }
+    }
 
     /// <summary>Returns the entries that precede a key in its partition and bucket, in descending order.</summary>
     public IEnumerable<(RecordRow Id, LoggedRow Row)> Before(PartitionId partition, Key before) =>
         _entries.Before(PlaceOf(partition, before)).Select(EntryAt)
             .TakeWhile(entry => entry.Id.Partition == partition && entry.Id.Key.Bucket == before.Bucket);
-
-    /// <summary>Returns a copy of the page that holds the first result of <see cref="In"/>, if any.</summary>
-    public LoggedRowTable CopyStartOf(PartitionId partition, KeyRange range)
-    {
-        var isExcluded = Seek(partition, range.Start, out var at) && !range.Contains(range.Start!);
-        return CopyFirstPage(_entries.From(at).Skip(isExcluded ? 1 : 0));
-    }
-
-    /// <summary>Returns a copy of the page that holds the first result of <see cref="Before"/>, if any.</summary>
-    public LoggedRowTable CopyBefore(PartitionId partition, Key before) =>
-        CopyFirstPage(_entries.Before(PlaceOf(partition, before)));
 
     private static LoggedTerms TermsOf(ReadOnlySpan<byte> entry)
     {
@@ -101,13 +95,6 @@ internal sealed class LoggedRowTable(PackedList? entries = null)
     {
         _ = Seek(partition, key, out var place);
         return place;
-    }
-
-    private LoggedRowTable CopyFirstPage(IEnumerable<PackedList.Place> places)
-    {
-        var copy = new LoggedRowTable(_entries.CopyFirstPage(places));
-        _segments.CopyTo(copy._segments, 0);
-        return copy;
     }
 
     private (RecordRow Id, LoggedRow Row) EntryAt(PackedList.Place place)
@@ -128,14 +115,14 @@ internal sealed class LoggedRowTable(PackedList? entries = null)
         ref readonly var header = ref MemoryMarshal.AsRef<Header>(entry);
         return new LoggedRow(
             _segments[header.File]!, header.Offset, header.BodyBytes, header.Sum, header.Generation, header.Floor,
-            (RowKind)header.Kind, header.Reference);
+            (RowKind)header.Kind, header.Reference, header.Tail);
     }
 
     // The key's ring position is kept so that a scan need not hash the key again.
     [StructLayout(LayoutKind.Sequential, Pack = 1)]
     private readonly record struct Header(
         int Partition, byte BucketBytes, ushort NameBytes, byte File, byte Kind, int Offset, int BodyBytes, uint Sum,
-        ulong Generation, ulong Floor, Token Position, BackReference Reference);
+        ulong Generation, ulong Floor, Token Position, BackReference Reference, uint Tail);
 
     private readonly struct Target(PartitionId partition, Key? key) : PackedList.ITarget
     {

@@ -1,4 +1,3 @@
-using System.Text;
 using Dynamo.Core;
 
 namespace Dynamo.Storage;
@@ -17,8 +16,9 @@ internal readonly ref struct LoggedTerms(ReadOnlySpan<byte> bytes)
         if (terms.Count == 0) return default;
         to.Clear();
         to.Fixed64(IndexRows.VersionsOf(record));
-        foreach (var (field, term, ends) in terms)
+        for (var i = 0; i < terms.Count; i++)
         {
+            var (field, term, ends) = terms[i];
             to.Text(field);
             to.Bytes(term);
             to.Fixed64((ulong)ends);
@@ -30,10 +30,10 @@ internal readonly ref struct LoggedTerms(ReadOnlySpan<byte> bytes)
     public IReadOnlyList<IndexedTerm> Decode()
     {
         if (Bytes.IsEmpty) return [];
-        List<IndexedTerm> terms = [];
+        var terms = new List<IndexedTerm>(2);
         for (var from = new WireReader(Bytes[sizeof(ulong)..]); from.Remaining > 0;)
         {
-            var field = Encoding.UTF8.GetString(from.Bytes(Bytes.Length));
+            var field = from.Name(Bytes.Length)!.Text;
             terms.Add(new IndexedTerm(field, from.Bytes(Bytes.Length).ToArray(), (long)from.Fixed64()));
         }
 

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Text;
 using Dynamo.Core;
 
@@ -13,6 +12,9 @@ namespace Dynamo.Storage;
 /// </remarks>
 internal sealed class Memtable
 {
+    // A long listing releases the lock after this many keys, so that it does not delay commits.
+    private const int KeysPerLock = 128;
+
     private readonly Lock _lock = new();
     private readonly LoggedRowTable _rows = new();
     private readonly Dictionary<PartitionId, int> _rowCounts = [];
@@ -20,8 +22,8 @@ internal sealed class Memtable
     private readonly WireWriter _scratch = new();
     private readonly List<Snapshot> _snapshots = [];
 
-    // Tombstones whose kind is Indexed, because they have pending changes. Listings read the set outside the lock.
-    private ImmutableHashSet<RecordRow> _indexedTombstones = [];
+    // Tombstones whose kind is Indexed, because they have pending changes.
+    private readonly HashSet<RecordRow> _indexedTombstones = [];
 
     /// <summary>Returns a row's entry, or null if it has none. For the writer thread.</summary>
     public LoggedRow? Find(RecordRow id) => _rows.Find(id);
@@ -48,8 +50,7 @@ internal sealed class Memtable
             }
 
             ChangeTerms(id, replaced?.Terms ?? [], terms);
-            if (terms.Count > 0 && RecordCodec.IsCapturedTombstone(body))
-                _indexedTombstones = _indexedTombstones.Add(id);
+            if (terms.Count > 0 && RecordCodec.IsCapturedTombstone(body)) _indexedTombstones.Add(id);
             if (replaced is var (old, oldTerms)) old.Segment.RemoveLive(id.Key, old.BodyBytes, oldTerms.Count);
             row.Segment.AddLive(id.Key, row.BodyBytes, terms.Count);
         }
@@ -86,18 +87,11 @@ internal sealed class Memtable
 
     /// <summary>Returns the first keys of a range, and whether they are deleted.</summary>
     public List<(Key Key, bool IsDeleted)> Keys(PartitionId partition, KeyRange range, long limit) =>
-        CollectKeys(limit, last =>
-        {
-            var rest = last is null ? range : range with { After = last, Start = last };
-            lock (_lock) return KeysOf(_rows.CopyStartOf(partition, rest).In(partition, rest));
-        });
+        CollectKeys(limit, last => _rows.In(partition, last is null ? range : range with { After = last, Start = last }));
 
     /// <summary>Returns the keys that precede a key in its bucket, in descending order.</summary>
     public List<(Key Key, bool IsDeleted)> KeysBefore(PartitionId partition, Key before, long limit) =>
-        CollectKeys(limit, last =>
-        {
-            lock (_lock) return KeysOf(_rows.CopyBefore(partition, last ?? before).Before(partition, last ?? before));
-        });
+        CollectKeys(limit, last => _rows.Before(partition, last ?? before));
 
     /// <summary>Takes a snapshot for an index query. It must be disposed.</summary>
     /// <param name="bucket">The range's bucket, as keys store it.</param>
@@ -126,23 +120,22 @@ internal sealed class Memtable
         }
     }
 
-    private IEnumerable<(Key Key, bool IsDeleted)> KeysOf(IEnumerable<(RecordRow Id, LoggedRow Row)> copy)
-    {
-        var tombstones = _indexedTombstones;
-        return copy.Select(entry => (entry.Id.Key, entry.Row.Size.IsDeleted || tombstones.Contains(entry.Id)));
-    }
-
-    // Collects keys from copies of one page each. Only copying needs the lock, so long listings do not delay commits.
-    private static List<(Key Key, bool IsDeleted)> CollectKeys(
-        long limit, Func<Key?, IEnumerable<(Key Key, bool IsDeleted)>> pageFollowing)
+    private List<(Key Key, bool IsDeleted)> CollectKeys(
+        long limit, Func<Key?, IEnumerable<(RecordRow Id, LoggedRow Row)>> entriesFollowing)
     {
         List<(Key Key, bool IsDeleted)> keys = [];
-        while (keys.Count < limit)
+        for (var end = 0L; keys.Count == end && end < limit;)
         {
-            var count = keys.Count;
-            keys.AddRange(pageFollowing(count == 0 ? null : keys[^1].Key)
-                .Take((int)Math.Min(limit - count, int.MaxValue)));
-            if (keys.Count == count) break;
+            end = Math.Min(limit, end + KeysPerLock);
+            lock (_lock)
+            {
+                foreach (var (id, row) in entriesFollowing(keys.Count == 0 ? null : keys[^1].Key))
+                {
+                    if (keys.Count == 0) keys.Capacity = (int)Math.Min(limit, MergedPage.FirstCapacity);
+                    keys.Add((id.Key, row.Size.IsDeleted || _indexedTombstones.Contains(id)));
+                    if (keys.Count == end) break;
+                }
+            }
         }
 
         return keys;
@@ -166,7 +159,7 @@ internal sealed class Memtable
 
     private void ChangeTerms(RecordRow id, IReadOnlyList<IndexedTerm> before, IReadOnlyList<IndexedTerm> after)
     {
-        if (before.Count > 0) _indexedTombstones = _indexedTombstones.Remove(id);
+        if (before.Count > 0) _indexedTombstones.Remove(id);
         _index.Change(id, before, after);
     }
 

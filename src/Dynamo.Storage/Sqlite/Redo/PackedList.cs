@@ -92,14 +92,6 @@ internal sealed class PackedList
         }
     }
 
-    /// <summary>Returns a list with a copy of the page that holds the first of some entries, if any.</summary>
-    public PackedList CopyFirstPage(IEnumerable<Place> entries)
-    {
-        var copy = new PackedList();
-        foreach (var first in entries.Take(1)) copy._pages.Add(_pages[first.Page].Clone());
-        return copy;
-    }
-
     // Merges a page with the next one. Otherwise keys that are rewritten all the time could each keep a page in use.
     private void MergeIfSparse(int page)
     {

@@ -43,7 +43,7 @@ internal static class RedoPolicy
         bool? wasLogged = null;
         foreach (var changes in writes)
         {
-            var isLogged = changes is [] or DeferrableWrite ? wasLogged : changes.All(CanLog);
+            var isLogged = changes is [] or DeferrableWrite ? wasLogged : CanLog(changes);
             if (wasLogged is not null && isLogged != wasLogged) extraBatches++;
             if (isLogged == true && changes is not DeferrableWrite) loggedRows += changes.Count;
             if (extraBatches == 0) firstRun++;
@@ -61,6 +61,13 @@ internal static class RedoPolicy
         if (!batch.Exists(static write => write.IsDeferrable)) return false;
         var others = batch.Where(static write => !write.IsDeferrable).SelectMany(static w => w.Changes).ToList();
         return others.Count >= Math.Min(rowsPerSync, RowsPerDeferral) && ShouldLog(others);
+    }
+
+    private static bool CanLog(IReadOnlyList<StoreChange> changes)
+    {
+        foreach (var change in changes.Each())
+            if (!CanLog(change)) return false;
+        return true;
     }
 
     // A CRDT is read as a range of rows, which takes twice as long from the log as from the B-tree, where they are

@@ -57,13 +57,6 @@ internal sealed class SlottedPage
         while (Count > start) RemoveAt(Count - 1);
     }
 
-    public SlottedPage Clone()
-    {
-        var copy = (SlottedPage)MemberwiseClone();
-        copy._bytes = [.. _bytes];
-        return copy;
-    }
-
     private void Compact(int neededBytes)
     {
         var isResized = HasGrown || neededBytes > Bytes;
