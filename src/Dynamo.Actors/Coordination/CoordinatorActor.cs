@@ -38,7 +38,7 @@ internal sealed class CoordinatorActor : MachineActor
         switch (message)
         {
             case FromNodeBatch batch:
-                foreach (var m in batch.Messages) _coordinator.OnMessage(batch.From, m, now, Effects);
+                foreach (var m in batch.Messages.Each()) _coordinator.OnMessage(batch.From, m, now, Effects);
                 return true;
             case Submission submission:
                 Request(submission, now);
@@ -51,8 +51,12 @@ internal sealed class CoordinatorActor : MachineActor
                 return true;
             case DisassociatedEvent closed:
                 var address = closed.RemoteAddress.ToString();
-                foreach (var (node, _) in Wiring.State.Peers.Where(peer => peer.Value.Address == address))
-                    _coordinator.OnMessage(Wiring.Self, new PeerDisconnected(node), now, Effects);
+                foreach (var (node, peer) in Wiring.State.Peers)
+                {
+                    if (peer.Address == address)
+                        _coordinator.OnMessage(Wiring.Self, new PeerDisconnected(node), now, Effects);
+                }
+
                 return true;
             case ReadNextPage read:
                 _coordinator.ReadOn(read.Listing.Request, now, Effects);

@@ -33,6 +33,7 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
     private static readonly TimeSpan ChunkTimeout = TimeSpan.FromSeconds(10);
     private readonly NodeWiring _wiring;
     private readonly IActorRefProvider _provider = ((ExtendedActorSystem)Context.System).Provider;
+    private readonly bool _sendsParcels = SocketTransport.SendsParcels(Context.System.Settings.Config);
     private readonly PeerConnections _connections;
     private readonly List<PeerEffect> _peerEffects = [];
     private readonly FenceGate _gate;
@@ -94,7 +95,7 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
         switch (message)
         {
             case ToNodes batch:
-                foreach (var send in batch.Messages) Enqueue(send.To, send.Message);
+                foreach (var send in batch.Messages.Each()) Enqueue(send.To, send.Message);
                 break;
             case Effect.Send send:
                 Enqueue(send.To, send.Message);
@@ -106,9 +107,11 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
                 break;
             case PeerFrame frame:
                 OnFrame(frame.Bytes.Span, isChunk: false);
+                frame.Parcel?.Release();
                 break;
             case PeerChunk chunk:
                 OnFrame(chunk.Bytes.Span, isChunk: true);
+                chunk.Parcel?.Release();
                 break;
             case HelloFrame hello:
                 OnHello(hello.Bytes.Span);
@@ -195,19 +198,29 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
         _writer.Clear();
         _writer.Raw(_header);
         WireCodec.WriteFrame(_writer, _wiring.Self, count, []);
-        var bytes = GC.AllocateUninitializedArray<byte>(_writer.Length + messages.Length);
-        _writer.Written.CopyTo(bytes);
-        messages.CopyTo(bytes.AsSpan(_writer.Length));
-        var body = bytes.AsMemory(_header.Length);
-        if (bytes.Length <= Chunks.MaxBytes) Send(peer, new PeerFrame(bytes));
-        else if (body.Length > MaxTransferBytes) _rejections.TooLarge(body.Length, MaxTransferBytes);
+        if (_writer.Length + messages.Length <= Chunks.MaxBytes)
+        {
+            Send(peer, new PeerFrame(Join(_writer.Written, messages, out var parcel), parcel));
+            return true;
+        }
+
+        _writer.Raw(messages);
+        var body = _writer.WrittenMemory[_header.Length..];
+        if (body.Length > MaxTransferBytes) _rejections.TooLarge(body.Length, MaxTransferBytes);
         else
         {
             foreach (var chunk in Chunks.Split(++_lastTransferId, body, HeaderBytes))
-                Send(peer, new PeerChunk((byte[])[.. _header, .. chunk]));
+                Send(peer, new PeerChunk(Join(_header, chunk, out var parcel), parcel));
         }
 
+        _writer.Clear();
         return true;
+    }
+
+    private ReadOnlyMemory<byte> Join(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, out Parcel? parcel)
+    {
+        parcel = _sendsParcels ? new Parcel(first, second) : null;
+        return parcel?.Bytes ?? (byte[])[.. first, .. second];
     }
 
     private void Send(PeerState peer, object frame)

@@ -7,6 +7,7 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.Remote.Transport;
 using Akka.Remote.Transport.DotNetty;
+using Dynamo.Core;
 using Dynamo.Platform;
 
 namespace Dynamo.Client;
@@ -133,6 +134,15 @@ public sealed class SocketTransport : Transport
         return Task.WhenAll(closing).ContinueWith(
             static all => all.IsCompletedSuccessfully, default, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
     }
+
+    /// <summary>Returns whether a system may send a <see cref="Parcel"/> of a frame's or chunk's size.</summary>
+    /// <remarks>Any other transport would send the token, and an adapter might hide it from this one.</remarks>
+    internal static bool SendsParcels(Config system) =>
+        system.GetStringList("akka.remote.enabled-transports", []) is [var only]
+        && system.GetConfig(only) is { } section
+        && section.GetString("transport-class", "").Split(',')[0].Trim() == typeof(SocketTransport).FullName
+        && section.GetStringList("applied-adapters", []).Count == 0
+        && section.GetByteSize("maximum-frame-size", null) >= Chunks.MaxBytes * 3 / 2;
 
     /// <summary>Runs a delivery on the reading thread, which then also runs the recipients if it can.</summary>
     internal void Deliver(Action deliver)
