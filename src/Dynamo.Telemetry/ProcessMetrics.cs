@@ -21,6 +21,8 @@ public static class ProcessMetrics
         Files("process_max_fds", "Maximum number of open file descriptors.", static () => OpenFiles.Limit),
         Of("process_threads", MetricKind.Gauge, "", "Threads of the process.", static p => p.Threads.Count),
         Of("dotnet_gc_heap_bytes", MetricKind.Gauge, "By", "Size of the managed heap.", static _ => GC.GetTotalMemory(false)),
+        Of("dotnet_gc_allocated_bytes_total", MetricKind.Counter, "By", "Bytes allocated on the managed heap.",
+            static _ => GC.GetTotalAllocatedBytes()),
         Of("dotnet_gc_pause_seconds_total", MetricKind.Counter, "s", "Total garbage collection pause time.",
             static _ => GC.GetTotalPauseDuration().TotalSeconds),
         new("dotnet_gc_collections_total", MetricKind.Counter, "", "Garbage collections, by generation.", static _ =>
