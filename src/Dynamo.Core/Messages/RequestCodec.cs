@@ -120,7 +120,8 @@ internal static partial class RequestCodec
                 new ReadListing(from.Fixed64(), from.Enum(ListingStep.Cancel), from.OptionalBucket()),
             RequestTag.FindRequest => new FindRequest(from.Range(), from.Count(FindRequest.MostOnPage))
             {
-                Pattern = from.Text(FindRequest.MaxTermBytes), Timeout = from.OptionalSpan(),
+                Pattern = from.Text(FindRequest.MaxTermBytes),
+                Timeout = from.OptionalSpan(),
             },
             _ => null,
         };
