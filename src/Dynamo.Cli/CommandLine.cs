@@ -115,7 +115,8 @@ internal static partial class CommandLine
         var root = new RootCommand(Summary);
         var session = new Session(terminal);
         var groups = Commands(session);
-        DetailedHelpAction.Install(root, $"{string.Join<CommandGroup>('\n', groups)}\n{Details}", session.ConnectionOptions);
+        var details = $"{string.Join<CommandGroup>('\n', groups)}\n{Details}";
+        DetailedHelpAction.Install(root, details, session.ConnectionOptions);
         root.Options.Add(session.Json);
         foreach (var option in session.ConnectionOptions) root.Options.Add(option);
         foreach (var command in groups.SelectMany(static group => group.Commands)) root.Subcommands.Add(command);

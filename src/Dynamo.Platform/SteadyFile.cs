@@ -10,7 +10,7 @@ namespace Dynamo.Platform;
 /// </remarks>
 internal sealed class SteadyFile : FileStream
 {
-    /// <summary>The bytes between two syncs. Each sync also has a fixed cost, so smaller steps slow the writer.</summary>
+    /// <summary>The bytes between two syncs. Each has a fixed cost, so smaller steps slow the writer.</summary>
     public const int StepBytes = 2 << 20;
 
     // FICLONE on Linux.
@@ -24,7 +24,7 @@ internal sealed class SteadyFile : FileStream
     public SteadyFile(string path, FileMode mode)
         : base(path, PrivateFiles.OptionsFor(mode)) => _handle = SafeFileHandle;
 
-    /// <summary>A hook for tests, which runs before each step and can fail it with an <see cref="IOException"/>.</summary>
+    /// <summary>A test hook that runs before each step, and can fail it with an <see cref="IOException"/>.</summary>
     public static AsyncLocal<Action?> BeforeStep { get; } = new();
 
     /// <summary>Whether a sync has failed. Reads may then return content that is not on the disk.</summary>

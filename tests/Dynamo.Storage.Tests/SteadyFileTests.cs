@@ -57,7 +57,8 @@ public sealed class SteadyFileTests
         WriteUntil(() => Volatile.Read(ref steps) >= 2);
 
         void WriteUntil(Func<bool> isDone) => BlockUntil(
-            () => engine.Write(Put(KeyOf(0), StoredBytes(1, new byte[100_000]))).Error is null && isDone(), WaitTimeout);
+            () => engine.Write(Put(KeyOf(0), StoredBytes(1, new byte[100_000]))).Error is null && isDone(),
+            WaitTimeout);
     }
 
     [Fact]

@@ -22,7 +22,8 @@ const string Usage = """
           Node i serves HTTP on port http + i - 1. Ctrl-C or SIGTERM stops all of it.
           Every option is the dynamo tool's own: ./build.sh up --help lists them all.
       ./build.sh install [--tool-path DIRECTORY]
-          Builds the dynamo command, and installs it as a global .NET tool or in DIRECTORY. It replaces any other version.
+          Builds the dynamo command, and installs it as a global .NET tool or in DIRECTORY.
+          It replaces any other version.
       ./build.sh chaos [--minutes 10] [--seed N] [--faults kill,partition,...] [--set-test] [...]
           Builds, starts five node processes in network namespaces of their own, breaks them under load, and checks that
           nothing acknowledged is lost. ./build.sh chaos --help lists the faults.

@@ -57,7 +57,7 @@ internal sealed record ExactSearch(string Index, string Attribute, ImmutableArra
 internal delegate bool VectorReader(Value item, ExactSearch search, Span<float> vector, Span<ulong> filters);
 
 /// <summary>The work of a voter in an <see cref="ExactSearch"/>.</summary>
-/// <param name="Items">The number of items that it has read, plus one for every 32 KiB of cached vectors ranked.</param>
+/// <param name="Items">The number of items read, plus one for every 32 KiB of cached vectors ranked.</param>
 /// <param name="IsLimited">Whether it has left out items that may be nearer, because of the limit on that number.</param>
 /// <param name="AwaitsRewrite">Replaces that flag if terms with hashed numbers have left a range to their items.</param>
 internal sealed record SearchWork(int Items, bool IsLimited, bool AwaitsRewrite);
