@@ -49,6 +49,30 @@ public class BackReferenceTests : IDisposable
         Assert.InRange(logged, writes * ValueBytes, writes * ValueBytes * 1.2);
     }
 
+    [Theory]
+    [InlineData(1, false, true)]
+    [InlineData(1, true, false)]
+    [InlineData(2, false, false)]
+    public void A_bulk_promise_keeps_the_value_in_the_database_only_if_it_has_the_same_accepted_ballot(
+        int version, bool isLogged, bool isKept)
+    {
+        using var engine = SqliteEngine.Open(Options);
+        engine.Store(new StoreChange.PutRecord(P0, Item, Row(1)) { IsBulk = true });
+        if (isLogged) engine.Store(Put(Item, Row(1)));
+        var (before, promised) = (IdOfValue(), Promised(version) with { Floor = (ulong)version });
+
+        engine.Store(new StoreChange.PutRecord(P0, Item, promised) { IsBulk = true, IsPromise = true });
+
+        Assert.Equal((isKept, promised), (before == IdOfValue(), engine.Read(P0, Item).Stored));
+        AssertSurvivesCrash(engine, promised);
+
+        long IdOfValue()
+        {
+            using var database = new Connection(_folder.Database, engine.Options, readOnly: true);
+            return database.Number("SELECT id FROM large");
+        }
+    }
+
     [Fact]
     public void A_record_outlives_the_segment_of_its_previous_version()
     {

@@ -222,6 +222,9 @@ public abstract record StoreChange
 
         /// <summary>Whether the write has many adjacent keys in order, so that a log would save no work.</summary>
         internal bool IsBulk { get; init; }
+
+        /// <summary>Whether only a consistent key's promise changes, so that the stored record may stay.</summary>
+        internal bool IsPromise { get; init; }
     }
 
     /// <summary>Removes a record; nothing happens when there is none.</summary>

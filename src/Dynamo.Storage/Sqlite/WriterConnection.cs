@@ -126,6 +126,8 @@ internal sealed class WriterConnection : Connection
     {
         switch (change)
         {
+            case StoreChange.PutRecord { IsPromise: true } put when TryPutPromise(put):
+                break;
             case StoreChange.PutRecord put:
                 PutRecord(new RecordRow(put.Partition, put.Key), put.Stored, put.SkipsCache);
                 break;
@@ -179,9 +181,7 @@ internal sealed class WriterConnection : Connection
     /// <summary>Rewrites a record in the current format and adds missing index rows, in the open transaction.</summary>
     public void Rewrite(PartitionId partition, Key key)
     {
-        var row = _selectRecord ??= Prepare(
-            "SELECT deleted, sum, generation, floor, body, large FROM record WHERE p = ?1 AND b = ?2 AND n = ?3");
-        row.Bind(1, partition.Index).Bind(2, key.BucketUtf8).Bind(3, key.Name);
+        var row = SelectRecord(partition, key);
         RowKind kind;
         long? large;
         StoredRecord stored;
@@ -249,6 +249,26 @@ internal sealed class WriterConnection : Connection
         _changed.Add((id, !skipsCache && row.Body.Length <= _cache.MaxBodyBytes ? row : null));
         _counts.Replace(id, visible, row.Size);
     }
+
+    // A ballot has one value, so a row with the same accepted ballot keeps its large body and its index rows.
+    private bool TryPutPromise(StoreChange.PutRecord put)
+    {
+        var (partition, key, stored) = put;
+        if (_memtable.Find(new RecordRow(partition, key)) is not null) return false;
+        var row = SelectRecord(partition, key);
+        using var reset = row.ResetOnExit();
+        if (!row.Step() || row.Unsigned(3) != stored.Floor
+            || !Rows.IsIntact(row, 0, partition, key.BucketUtf8, key.Name, out var body, out var large)) return false;
+        var (kind, inline) = ((RowKind)row.Number(0), body.ToArray());
+        row.Reset();
+        Store(partition, key, stored, kind, inline, large);
+        _changed.Add((new RecordRow(partition, key), null));
+        return true;
+    }
+
+    private Statement SelectRecord(PartitionId partition, Key key) => (_selectRecord ??= Prepare(
+            "SELECT deleted, sum, generation, floor, body, large FROM record WHERE p = ?1 AND b = ?2 AND n = ?3"))
+        .Bind(1, partition.Index).Bind(2, key.BucketUtf8).Bind(3, key.Name);
 
     private void RemoveRecord(RecordRow id)
     {

@@ -24,6 +24,27 @@ public sealed class BulkSwapTests
     }
 
     [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_prepare_goes_only_to_a_majority_unless_a_voter_is_behind_or_unresponsive(bool isUnresponsive)
+    {
+        var (c, keys) = Filled(3);
+        var owners = c.Cluster.Owners(keys[0]);
+        var asked = c.Capture(() => c.Expect<Stored>(Swap(c, keys))).OfType<BulkVote>();
+        Assert.Equal([false, true, true], asked.Select(static vote => vote.IsAccept));
+        var peer = default(NodeId);
+        c.Cluster.Wire = (_, to, message) =>
+        {
+            if (message is BulkVote { IsAccept: false } && to != owners[0] && peer.IsNone) peer = to;
+            return message is not BulkVote vote || to != peer || !(isUnresponsive || vote.IsAccept);
+        };
+
+        for (var i = 0; i < 2; i++) Assert.IsType<Stored>(c.Cluster.Execute(owners[0], Swap(c, keys, owners[0])));
+
+        Assert.All(keys, key => Assert.Equal("old!!!", c.Read(owners[2], key)));
+    }
+
+    [Theory]
     [InlineData("new", false)]
     [InlineData("new", true)]
     [InlineData(null, false)]

@@ -14,10 +14,13 @@ internal sealed class BulkProposer(ConsensusNode node, ConsensusGroup group, Key
     private Ballot _ballot = new(pending.Operation.Version), _highestSeen;
     private bool _isAccept = pending.Operation.Version != 0;
     private VoteCount _votes;
-    private int _timeouts;
+    private int _timeouts, _phases;
 
     // The rows that a swap replaces, or null for a write.
     private RowPage? _replaced;
+
+    // A promise costs a voter almost as much as an accept, so a swap's first prepare goes only to a majority.
+    private bool IsThrifty => _phases == 1 && _replaced is not null;
 
     public void Start()
     {
@@ -41,7 +44,7 @@ internal sealed class BulkProposer(ConsensusNode node, ConsensusGroup group, Key
         if (reply.Vote == Vote.Preempted) _highestSeen = Ballot.Max(_highestSeen, reply.Promised);
         if (_votes.HasMajority) OnMajority();
         else if (_votes.MayReachMajority) return;
-        else if (!_isAccept && _highestSeen >= _ballot) Start();
+        else if (!_isAccept && (_highestSeen >= _ballot || IsThrifty)) Start();
         else End(CallStatus.FailedOnExistingKey);
     }
 
@@ -82,18 +85,16 @@ internal sealed class BulkProposer(ConsensusNode node, ConsensusGroup group, Key
     // entries, so none of its rounds may still need one to learn that a write was chosen.
     private RowPage? ReadReplaced()
     {
-        if (Node.View.Clock.IsWrong) return null;
-        var rows = new List<(Key Key, ConsistentRow Row)>(_page.Rows.Length);
-        foreach (var (key, expected) in _page.Rows)
+        if (Node.View.Clock.IsWrong || BulkAcceptor.Read(Node, group, _page, withValues: false) is not { } own
+            || !group.VotesIn(_configuration.Epoch)) return null;
+        foreach (var ((key, expected), (_, row)) in _page.Rows.Zip(own.Rows))
         {
-            if (Node.Quarantine.Contains(key) || group.Proposer.IsBusyWith(key)
-                || group.Rows.Read(key, out _, mayOmitValue: true) is not { } row
+            if (group.Proposer.IsBusyWith(key)
                 || row.Record is not { Intent: null, Changes.IsEmpty: true, Siblings: [{ ExpiresAt: 0 }] }
                 || ConsistentRow.VersionOf(row.Record) != ConsistentRow.VersionOf(expected)) return null;
-            rows.Add((key, row));
         }
 
-        return new RowPage(rows, IsLast: true);
+        return own;
     }
 
     // An accept may be sent again, so its records must not depend on the time.
@@ -110,9 +111,26 @@ internal sealed class BulkProposer(ConsensusNode node, ConsensusGroup group, Key
     {
         // A second proposer would only preempt this one.
         pending.ReportQueued(Node);
-        _votes = Node.Broadcast(_configuration, new BulkVote(NewRequest(), first, _ballot, page, digest));
+        _phases++;
+        var vote = new BulkVote(NewRequest(), first, _ballot, page, digest);
+        _votes = IsThrifty ? SendToMajority(vote) : Node.Broadcast(_configuration, vote);
         var timeout = Node.TimeoutFor(_configuration, _page.Rows.Sum(static row => (long)row.Record.EstimatedSize));
         WakeAt(Instant.Min(pending.Deadline, Node.Now + (timeout * (2 << Math.Min(_timeouts, 4)))));
+    }
+
+    private VoteCount SendToMajority(BulkVote vote)
+    {
+        var (votes, voters) = (new VoteCount(_configuration), _configuration.Voters);
+        var chosen = Enumerable.Range(group.VoterIndex, voters.Length).Select(i => i % voters.Length)
+            .Where(i => Node.IsReachable(voters[i].Node))
+            .OrderBy(i => !Node.IsFit(voters[i].Node) || Node.IsSuspect(voters[i].Node));
+        foreach (var index in chosen.Take(_configuration.Majority))
+        {
+            votes.Expect(index);
+            Node.Send(voters[index].Node, vote);
+        }
+
+        return votes;
     }
 
     private void End(CallStatus status, Record? record = null)

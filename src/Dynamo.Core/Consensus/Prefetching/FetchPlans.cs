@@ -80,7 +80,9 @@ internal static class FetchPlans
         });
 
     private static FetchPlan Bulk(ConsensusGroup group, RangeRows page, bool withValues) =>
-        Rows(ReadLane.Scan, group.Id.Partition, [.. page.Rows.Select(static row => row.Key)], withValues);
+        new(ReadLane.Scan, store => ReadEach(
+            store, group.Id.Partition, page.Rows.Select(static row => (row.Key, (StoredRecord?)null)),
+            withValues ? RangeReadRequest.PageBytes : null));
 
     private static FetchPlan Tombstones(GroupId group, ImmutableArray<Tombstone> tombstones) =>
         Rows(ReadLane.Scan, group.Partition, [.. tombstones.Select(static row => row.Key)], withValues: false);
