@@ -19,17 +19,17 @@ internal sealed class EntryWrites(TableStore store)
         return stored is not null;
     }
 
-    /// <summary>Replaces items of one partition by a bulk swap. If it returns false, any may be unchanged.</summary>
-    public static async Task<bool> ReplaceAll(
+    /// <summary>Replaces items of one partition by a bulk swap, and returns its outcome.</summary>
+    public static async Task<Outcome> ReplaceAll(
         TableStore store, TableDefinition table, IEnumerable<(Key Key, ItemRow Old, Value Value)> items)
     {
         var entries = new EntryWrites(store);
         var swap = new BulkSwapRequest([.. items.Select(item =>
             (item.Key, item.Old.Version, entries.Add(table, item.Key, item.Old, item.Value)))]);
         await entries.Put(call: null).ConfigureAwait(false);
-        var isApplied = await store.Execute(swap).ConfigureAwait(false) is Stored;
-        await entries.CleanUp(isApplied).ConfigureAwait(false);
-        return isApplied;
+        var outcome = await store.Execute(swap).ConfigureAwait(false);
+        await entries.CleanUp(isApplied: outcome is Stored).ConfigureAwait(false);
+        return outcome;
     }
 
     /// <summary>Notes the change of an item, and returns its new value with the receipts.</summary>

@@ -67,18 +67,28 @@ internal static class Reindexing
         var old = items.ToDictionary(static item => item.Key);
         var outdated = items.Select(item => (item.Key, Value: Reindexed(table, item.Found.Siblings[0].Value!)))
             .Where(static row => row.Value is not null);
-        return TableStore.ForEach(ItemBatches.ForBulk(store.Node.Ring, outdated), CorrectBatch, cancel);
+
+        // The votes for clients wait behind a swap. Entries are put first, which gives items more time to change.
+        var maxRows = table.HasBuilds ? BulkWriteRequest.MaxRows
+            : BulkSwapRequest.MaxRows / (store.AreClientsActive ? 2 : 1);
+        return TableStore.ForEach(ItemBatches.ForBulk(store.Node.Ring, outdated, maxRows), CorrectBatch, cancel);
 
         async Task CorrectBatch(List<(Key Key, Value? Value)> batch)
         {
-            var isDone = false;
+            Outcome? outcome = null;
             var rows = batch.Select(row => (row.Key, ItemRow.Of(old[row.Key].Found), row.Value!));
             if (batch.Count >= store.Limits.MinSwapItems && store.CanSplit)
-                await store.Swaps.Run(
-                    async () => isDone = await EntryWrites.ReplaceAll(store, table, rows).ConfigureAwait(false), cancel)
-                    .ConfigureAwait(false);
-            if (isDone) return;
-            await store.Change(batch, row => Correct(store, table, old[row.Key]), cancel).ConfigureAwait(false);
+                await store.Swaps.Run(Swap, cancel).ConfigureAwait(false);
+            if (outcome is Stored) return;
+
+            // One changed item fails a swap, normally before any row is written. Only entries make a retry costly.
+            var half = batch.Count / 2;
+            var rest = outcome is ConditionFailed && half >= store.Limits.MinSwapItems && !table.HasBuilds
+                ? TableStore.ForEach([batch[..half], batch[half..]], CorrectBatch, cancel)
+                : store.Change(batch, row => Correct(store, table, old[row.Key]), cancel);
+            await rest.ConfigureAwait(false);
+
+            async Task Swap() => outcome = await EntryWrites.ReplaceAll(store, table, rows).ConfigureAwait(false);
         }
     }
 

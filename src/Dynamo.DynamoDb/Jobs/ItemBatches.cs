@@ -12,9 +12,9 @@ internal sealed class ItemBatches(
     TableStore store, TableDefinition table, Func<Func<Task<Outcome>>, Task<Outcome>> retry)
 {
     private const int MaxBufferedBytes = 32 << 20, BatchesPerStep = 128, ItemsPerStepUnderLoad = 128;
+    private const int BulkBytesPerRow = 2 << 10;
 
     private static readonly (int Items, int Bytes) Transaction = (32, 48 << 10);
-    private static readonly (int Items, int Bytes) Bulk = (BulkWriteRequest.MaxRows, 128 << 10);
 
     private readonly Dictionary<Key, Value?> _buffer = [];
     private long _bytes;
@@ -28,8 +28,9 @@ internal sealed class ItemBatches(
 
     /// <summary>Divides rows into the batches of bulk writes or swaps.</summary>
     public static IEnumerable<List<(Key Key, Value? Value)>> ForBulk(
-        Ring ring, IEnumerable<(Key Key, Value? Value)> rows) =>
-        rows.GroupBy(row => ring.PartitionOf(row.Key)).SelectMany(static partition => Batches(partition, Bulk));
+        Ring ring, IEnumerable<(Key Key, Value? Value)> rows, int maxRows = BulkWriteRequest.MaxRows) => rows
+        .GroupBy(row => ring.PartitionOf(row.Key))
+        .SelectMany(partition => Batches(partition, (maxRows, maxRows * BulkBytesPerRow)));
 
     /// <summary>Buffers an item of the source, or its absence, in place of any earlier value for its key.</summary>
     public void Add(Key source, Value? value)

@@ -65,7 +65,7 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_backfill_writes_items_singly_only_if_one_in_their_partition_has_changed()
+    public async Task A_backfill_halves_a_failed_swap_and_writes_only_the_neighbors_of_a_changed_item_singly()
     {
         string[] names = [.. Enumerable.Range(100, 100).Select(static i => $"{i}")];
         await Task.WhenAll(names.Select(name => Put(name, "red")));
@@ -79,8 +79,8 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
 
         await Pass();
 
-        var ring = _store.Node.Ring;
-        Assert.Equal(ring.PartitionOf(KeyOf("150")), Assert.Single(singles.Select(ring.PartitionOf).Distinct()));
+        Assert.Contains(KeyOf("150"), singles);
+        Assert.InRange(singles.Distinct().Count(), 2, 3);
         Assert.Equal(names, (await Indexed(index)).Order(StringComparer.Ordinal));
         Assert.Equal(ItemOf("150", "blue"), StoredItem.Of((await _store.Read(KeyOf("150")))!)!.Item);
     }
