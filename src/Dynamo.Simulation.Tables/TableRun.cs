@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Dynamo.Simulation.Tables;
 
 /// <summary>A run of the tables profile: random faults, an outage, final reads, and a careless operator.</summary>
@@ -35,44 +33,26 @@ internal sealed class TableRun
             () => new TableRun(new TableCluster(environment, mutant, output) { Limits = limits }).Run());
     }
 
-    private SimulationReport Run()
+    private SimulationReport Run() => _journal.Run(RunPhases, _cluster) with
     {
-        var clock = Stopwatch.StartNew();
-        string? crash = null, livenessViolation = null;
-        try
-        {
-            livenessViolation = RunFaults() ?? RunOutage() ?? Finish();
-
-            // The history of an unfinished run lacks the writes that are in flight.
-            if (livenessViolation is null) TableChecker.Check(_journal, _cluster.ClockError);
-            if (_journal.Verdict.IsClean)
-                livenessViolation ??= _faults.Healing.WhilePaused(new HealthDrill(Simulator, _journal.Verdict).Run);
-            if (_journal.Verdict.IsClean) livenessViolation ??= new CarelessPhase(_cluster, _journal).Run();
-            if (livenessViolation is null) new StatusDrill(Simulator, _journal.Verdict).Run();
-        }
-        catch (Exception error)
-        {
-            crash = error.ToString();
-        }
-
-        if (Simulator.Invariants!.FirstViolation is { } violation) _journal.Report(ConsensusInvariants.Name, violation);
-        return new SimulationReport
-        {
-            Environment = Simulator.Environment,
-            Crash = _cluster.Runtime.Escape ?? crash,
-            NotLive = livenessViolation,
-            Verdict = _journal.Verdict,
-            Situations = _journal.Situations,
-            Acknowledged = _journal.Tables.SelectMany(static table => table.Operations)
-                .Count(static operation => operation is { IsRead: false, Outcome: RegisterOutcome.Ok }),
-            VirtualTime = TimeSpan.FromMicroseconds(Simulator.Now),
-            WallTime = clock.Elapsed,
-            Events = Simulator.Events,
-            Hash = Simulator.Trace.Hash,
-        };
-    }
+        Acknowledged = _journal.Tables.SelectMany(static table => table.Operations)
+            .Count(static operation => operation is { IsRead: false, Outcome: RegisterOutcome.Ok }),
+    };
 
     // Each phase returns the liveness violation, or null if there is none.
+    private string? RunPhases()
+    {
+        var livenessViolation = RunFaults() ?? RunOutage() ?? Finish();
+
+        // The history of an unfinished run lacks the writes that are in flight.
+        if (livenessViolation is null) TableChecker.Check(_journal, _cluster.ClockError);
+        if (_journal.Verdict.IsClean)
+            livenessViolation ??= _faults.Healing.WhilePaused(new HealthDrill(Simulator, _journal.Verdict).Run);
+        if (_journal.Verdict.IsClean) livenessViolation ??= new CarelessPhase(_cluster, _journal).Run();
+        if (livenessViolation is null) new StatusDrill(Simulator, _journal.Verdict).Run();
+        return livenessViolation;
+    }
+
     private string? RunFaults()
     {
         if (Simulator.Network.WithoutFaults(() => _faults.Start(CreateTables)) is { } notReady) return notReady;
@@ -81,9 +61,7 @@ internal sealed class TableRun
         var duration = (long)environment.Think.TotalMicroseconds * operations / environment.Clients;
         StartLoad(operations, duration);
         Simulator.Run(duration);
-        var lastPauseEnd = Simulator.Nodes.Max(static node => node.PausedUntil);
-        _faults.HealAll();
-        return _faults.AwaitRing(lastPauseEnd) ?? _faults.AwaitGroups();
+        return _faults.HealAndSettle();
     }
 
     private string? CreateTables()

@@ -6,8 +6,6 @@ internal sealed class EventQueue
     private readonly PriorityQueue<SimulatedEvent, Priority> _queue = new(1024);
     private long _order;
 
-    public int Count => _queue.Count;
-
     /// <summary>The time of the next event; <see cref="long.MaxValue"/> if there is none.</summary>
     public long Next => _queue.TryPeek(out _, out var when) ? when.At : long.MaxValue;
 

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Dynamo.Core;
 
 namespace Dynamo.Simulation;
@@ -56,28 +55,18 @@ internal sealed class HintStorm
 
     public static SimulationReport Run(SimulationEnvironment environment, Mutant? mutant, TextWriter? output)
     {
-        var clock = Stopwatch.StartNew();
-        if (output is not null)
-            foreach (var line in environment.Describe()) output.WriteLine(line);
-        var trace = new Trace(output);
-        var storm = new HintStorm(environment, mutant, trace);
+        var storm = new HintStorm(environment, mutant, Trace.Begin(environment, output));
         var livenessViolation = storm.RunPhases();
         var history = storm.History;
         storm._simulator.RecordEnd(storm._keys.Concat(storm._written));
-        return new SimulationReport
+        var verdict = livenessViolation is null ? Checker.CheckAll(history) : new Verdict();
+        return SimulationReport.Of(storm._simulator, verdict, livenessViolation) with
         {
-            Environment = environment,
-            NotLive = livenessViolation,
-            Verdict = livenessViolation is null ? Checker.CheckAll(history) : new Verdict(),
             Storm = storm._measure,
             Acknowledged = history.Operations.Count(static o => o.IsAcknowledgedWrite),
             SiblingsMax = history.SiblingsSeen,
             HintsLeft = history.HintsLeft,
             Hints = history.Hints.Count,
-            VirtualTime = TimeSpan.FromMicroseconds(storm._simulator.Now),
-            WallTime = clock.Elapsed,
-            Events = storm._simulator.Events,
-            Hash = trace.Hash,
         };
     }
 
@@ -103,7 +92,7 @@ internal sealed class HintStorm
     {
         var waiting = _simulator.HintsLeft;
         var (hintsBefore, returned) = (History.Hints.Count, _simulator.Now);
-        WriteTrace($"restarts with {waiting} hints pending");
+        _simulator.Trace.WriteLine(_simulator.Now, Target.Name.Name, $"restarts with {waiting} hints pending");
         _simulator.Start(Target);
         // A node that has not yet heard from any peer rejects requests, regardless of hints.
         if (!_simulator.Run(60 * Second, () => _simulator.AllMembersReachable)) return "The restarted node was not detected as reachable.";
@@ -197,13 +186,7 @@ internal sealed class HintStorm
         {
             _inFlight--;
             _simulator.Recorder.Ended(operation, outcome, _simulator.Now);
-            operation.Ended ??= _simulator.Now;
             ended(operation);
         });
-    }
-
-    private void WriteTrace(string text)
-    {
-        if (_simulator.Trace.Tells) _simulator.Trace.WriteLine(_simulator.Now, Target.Name.Name, text);
     }
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using Dynamo.Core;
@@ -32,15 +31,12 @@ internal sealed class JepsenSet
     /// <summary>Runs the test with siblings, then with last-write-wins.</summary>
     public static SimulationReport Run(SimulationEnvironment generated, Mutant? mutant, TextWriter? output)
     {
-        var clock = Stopwatch.StartNew();
         var environment = generated with
         {
             Nodes = 5, Clients = 5, Keys = 1, Partitions = 64,
             Troubles = Trouble.Partition, Faults = [],
         };
-        if (output is not null)
-            foreach (var line in environment.Describe()) output.WriteLine(line);
-        var trace = new Trace(output);
+        var trace = Trace.Begin(environment, output);
         var verdict = new Verdict();
         var siblings = new JepsenSet(environment, mutant, trace, "united");
         string? livenessViolation = null;
@@ -53,19 +49,14 @@ internal sealed class JepsenSet
 
         var latest = new JepsenSet(environment, mutant, trace, RandomWorkload.LastWriteWinsBucket);
         var overwritten = latest.RunVariant(ref livenessViolation);
-        return new SimulationReport
+        return SimulationReport.Of(latest._simulator, verdict, livenessViolation) with
         {
-            Environment = environment,
-            NotLive = livenessViolation,
-            Verdict = verdict,
             Acknowledged = siblings._acknowledged.Count,
             LostToLastWriteWins = overwritten.Count,
             AcknowledgedByLastWriteWins = latest._acknowledged.Count,
             SiblingsMax = siblings._simulator.Recorder.History.SiblingsSeen,
             VirtualTime = TimeSpan.FromMicroseconds(siblings._simulator.Now + latest._simulator.Now),
-            WallTime = clock.Elapsed,
             Events = siblings._simulator.Events + latest._simulator.Events,
-            Hash = trace.Hash,
         };
     }
 

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Dynamo.Core;
 
 namespace Dynamo.Simulation;
@@ -22,7 +21,6 @@ internal sealed class Rebuild
 
     public static SimulationReport Run(SimulationEnvironment generated, Mutant? mutant, TextWriter? output)
     {
-        var clock = Stopwatch.StartNew();
         var settings = generated.Settings with { SyncKeysPerSecond = NodeSettings.Standard.SyncKeysPerSecond };
         var isReadRepair = generated.Profile.Name == FaultProfile.ReadRepair;
         var environment = generated with
@@ -30,10 +28,7 @@ internal sealed class Rebuild
             Nodes = 5, Keys = generated.Operations, Partitions = 64, Troubles = Trouble.Wipe, Faults = [],
             Settings = isReadRepair ? settings with { SyncEvery = TimeSpan.Zero } : settings,
         };
-        if (output is not null)
-            foreach (var line in environment.Describe()) output.WriteLine(line);
-        var trace = new Trace(output);
-        var run = new Rebuild(environment, mutant, trace);
+        var run = new Rebuild(environment, mutant, Trace.Begin(environment, output));
         var verdict = new Verdict();
         var missing = run.RunPhases(out var livenessViolation);
         if (missing > 0)
@@ -42,17 +37,8 @@ internal sealed class Rebuild
             verdict.Add(new ReplicasConverge(), $"{missing} records were not restored on the node that lost its disk.");
         }
 
-        return new SimulationReport
-        {
-            Environment = environment,
-            NotLive = livenessViolation,
-            Verdict = verdict,
-            Acknowledged = run._acknowledged,
-            VirtualTime = TimeSpan.FromMicroseconds(run._simulator.Now),
-            WallTime = clock.Elapsed,
-            Events = run._simulator.Events,
-            Hash = trace.Hash,
-        };
+        var report = SimulationReport.Of(run._simulator, verdict, livenessViolation);
+        return report with { Acknowledged = run._acknowledged };
     }
 
     // Returns the number of records that the wiped node is still missing at the end.

@@ -122,6 +122,18 @@ public sealed record SimulationReport
         return JsonSerializer.Serialize(fields);
     }
 
+    /// <summary>Creates the report of a run that has ended, with what is common to all profiles.</summary>
+    internal static SimulationReport Of(Simulator simulator, Verdict verdict, string? livenessViolation) => new()
+    {
+        Environment = simulator.Environment,
+        NotLive = livenessViolation,
+        Verdict = verdict,
+        VirtualTime = TimeSpan.FromMicroseconds(simulator.Now),
+        WallTime = simulator.Trace.WallTime,
+        Events = simulator.Events,
+        Hash = simulator.Trace.Hash,
+    };
+
     private static void AddWindow(Dictionary<string, object> fields, string name, LatencyWindow window)
     {
         fields[$"{name}_requests"] = window.Answered;

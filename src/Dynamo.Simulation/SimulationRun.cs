@@ -15,14 +15,12 @@ public sealed class SimulationRun
     private readonly WriteOnceWorkload _writeOnce;
     private readonly IndexWorkload _indexes;
     private readonly WatchWorkload _watches;
-    private readonly Trace _trace;
     private Verdict _verdict = new();
     private string? _untrueReport;
 
     private SimulationRun(SimulationEnvironment environment, Mutant? mutant, TextWriter? output)
     {
-        _trace = new Trace(output);
-        _simulator = new Simulator(environment, mutant, _trace);
+        _simulator = new Simulator(environment, mutant, Trace.Begin(environment, output));
         _faults = new FaultInjector(_simulator);
         _workload = new RandomWorkload(_simulator);
         _counters = new CounterWorkload(_simulator);
@@ -63,8 +61,6 @@ public sealed class SimulationRun
             };
         }
 
-        if (story is not null)
-            foreach (var line in environment.Describe()) story.WriteLine(line);
         var run = new SimulationRun(environment, plantedBug, story);
         string? crash = null, livenessViolation = null;
         try
@@ -76,7 +72,7 @@ public sealed class SimulationRun
             crash = fault.ToString();
         }
 
-        return run.Report(crash, livenessViolation, clock.Elapsed);
+        return run.Report(crash, livenessViolation);
     }
 
     // Returns the liveness violation, or null if there is none.
@@ -157,26 +153,19 @@ public sealed class SimulationRun
 
     private IReadOnlyList<Key> Keys => [.. _workload.Keys, .. _writeOnce.Keys, .. _indexes.Keys, .. _counters.Keys, .. _data.Rows];
 
-    private SimulationReport Report(string? crash, string? livenessViolation, TimeSpan wallTime)
+    private SimulationReport Report(string? crash, string? livenessViolation)
     {
         var history = _simulator.Recorder.History;
         if (crash is not null || livenessViolation is not null) history.HintsLeft = _simulator.HintsLeft;
-        return new SimulationReport
+        return SimulationReport.Of(_simulator, _verdict, livenessViolation) with
         {
-            Environment = _simulator.Environment,
             Crash = crash,
-            NotLive = livenessViolation,
-            Verdict = _verdict,
             Acknowledged = history.Operations.Count(static o => o.IsAcknowledgedWrite),
             SiblingsMax = history.SiblingsSeen,
             HintsLeft = history.HintsLeft,
             Hints = history.Hints.Count,
             Searches = history.Searches.Count(static search => !search.AtTheEnd),
             Destroyed = history.AllKeys.Sum(static key => key.Versions.Count(static v => v.WasDestroyed)),
-            VirtualTime = TimeSpan.FromMicroseconds(_simulator.Now),
-            WallTime = wallTime,
-            Events = _simulator.Events,
-            Hash = _trace.Hash,
         };
     }
 }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using Dynamo.Core;
 
@@ -9,6 +10,7 @@ namespace Dynamo.Simulation;
 public sealed class Trace
 {
     private readonly TextWriter? _output;
+    private readonly long _began = Stopwatch.GetTimestamp();
     private ulong _hash = 0x9E3779B97F4A7C15;
 
     /// <summary>Creates an empty trace.</summary>
@@ -20,6 +22,17 @@ public sealed class Trace
 
     /// <summary>Whether text output is enabled. Check it before formatting a line.</summary>
     public bool Tells => _output is not null;
+
+    /// <summary>The real time since the trace began.</summary>
+    internal TimeSpan WallTime => Stopwatch.GetElapsedTime(_began);
+
+    /// <summary>Creates the trace of a run, whose text begins with the run's parameters.</summary>
+    internal static Trace Begin(SimulationEnvironment environment, TextWriter? output)
+    {
+        if (output is not null)
+            foreach (var line in environment.Describe()) output.WriteLine(line);
+        return new Trace(output);
+    }
 
     /// <summary>Adds an event to the hash.</summary>
     internal void AddToHash(long at, EventKind kind, int node, ulong detail)

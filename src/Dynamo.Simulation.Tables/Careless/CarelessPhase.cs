@@ -32,11 +32,8 @@ internal sealed class CarelessPhase
             ?? Await("the careless operator's triggers", _triggers.Finish);
     }
 
-    private string? Await(string name, Func<Task> step)
-    {
-        _cluster.Start(name, step);
-        return _cluster.AwaitTasks() is { } violation ? $"{violation} {_administrator.LastRejection}" : null;
-    }
+    private string? Await(string name, Func<Task> step) =>
+        _cluster.Await(name, step) is { } violation ? $"{violation} {_administrator.LastRejection}" : null;
 
     private async Task RunRound()
     {

@@ -25,6 +25,31 @@ internal sealed class RunJournal
         if (message is not null && Verdict.Findings.All(finding => finding.Checker != checker))
             Verdict.Add(checker, message);
     }
+
+    /// <summary>Executes a run and returns its report.</summary>
+    /// <param name="phases">Returns the liveness violation, or null. An exception is reported as a crash.</param>
+    /// <param name="clusters">The clusters whose invariants are checked. The first has the run's trace.</param>
+    public SimulationReport Run(Func<string?> phases, params TableCluster[] clusters)
+    {
+        string? crash = null, livenessViolation = null;
+        try
+        {
+            livenessViolation = phases();
+        }
+        catch (Exception error)
+        {
+            crash = error.ToString();
+        }
+
+        foreach (var cluster in clusters)
+            Report(ConsensusInvariants.Name, cluster.Simulator.Invariants?.FirstViolation);
+        return SimulationReport.Of(clusters[0].Simulator, Verdict, livenessViolation) with
+        {
+            Crash = clusters[0].Runtime.Escape ?? crash,
+            Situations = Situations,
+            Events = clusters.Sum(static cluster => cluster.Simulator.Events),
+        };
+    }
 }
 
 /// <summary>The observations of one table. Another table with the same name has its own.</summary>

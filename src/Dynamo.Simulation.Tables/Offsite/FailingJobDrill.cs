@@ -1,6 +1,5 @@
 using Dynamo.DynamoDb;
 using Dynamo.Http;
-using Dynamo.Platform;
 
 namespace Dynamo.Simulation.Tables;
 

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Dynamo.DynamoDb;
 using Dynamo.Platform;
 using static Dynamo.Simulation.Tables.OffsiteLedger;
@@ -61,35 +60,15 @@ internal sealed class OffsiteRun
         return SimulatedRuntime.OnOwnThread(() => new OffsiteRun(environment, mutant, output).Run());
     }
 
-    private SimulationReport Run()
+    private SimulationReport Run() => _journal.Run(RunPhases, _cluster) with
     {
-        var clock = Stopwatch.StartNew();
-        string? crash = null, livenessViolation = null;
-        try
-        {
-            livenessViolation = Simulator.Network.WithoutFaults(() => _faults.Start(() => Await("the start", Prepare)))
-                ?? RunFaults() ?? Recover();
-        }
-        catch (Exception error)
-        {
-            crash = error.ToString();
-        }
+        Acknowledged = _ledger.Acknowledged,
+        Events = Simulator.Events + _spare.Simulator.Events,
+    };
 
-        _journal.Report(ConsensusInvariants.Name, Simulator.Invariants!.FirstViolation);
-        return new SimulationReport
-        {
-            Environment = Simulator.Environment,
-            Crash = _cluster.Runtime.Escape ?? crash,
-            NotLive = livenessViolation,
-            Verdict = _journal.Verdict,
-            Situations = _journal.Situations,
-            Acknowledged = _ledger.Acknowledged,
-            VirtualTime = TimeSpan.FromMicroseconds(Simulator.Now),
-            WallTime = clock.Elapsed,
-            Events = Simulator.Events + _spare.Simulator.Events,
-            Hash = Simulator.Trace.Hash,
-        };
-    }
+    private string? RunPhases() =>
+        Simulator.Network.WithoutFaults(() => _faults.Start(() => _cluster.Await("the start", Prepare)))
+        ?? RunFaults() ?? Recover();
 
     private async Task Prepare()
     {
@@ -118,9 +97,9 @@ internal sealed class OffsiteRun
         return Random.Chance(0.5) ? null
             : _faults.AwaitRing(lastPauseEnd) ?? _faults.AwaitGroups() ?? _cluster.AwaitTasks()
                 ?? (Simulator.Environment.Seed % 5 == 0
-                    ? Await("the drill", new FailingJobDrill(_cluster, _journal).Run)
+                    ? _cluster.Await("the drill", new FailingJobDrill(_cluster, _journal).Run)
                     : null)
-                ?? Await("the last restore point", Random.Chance(0.4) ? LoseData : IdleAndProtect);
+                ?? _cluster.Await("the last restore point", Random.Chance(0.4) ? LoseData : IdleAndProtect);
     }
 
     // Only the name of a base contains a table's id, which has four hyphens.
@@ -171,24 +150,11 @@ internal sealed class OffsiteRun
         foreach (var node in Simulator.Nodes) Simulator.Kill(node);
         _spare.Simulator.StartAll();
         return _spare.Simulator.Network.WithoutFaults(
-            () => Await("the restores", new OffsiteRecovery(_spare, _bucket, _ledger, _journal).Run));
+            () => _cluster.Await("the restores", new OffsiteRecovery(_spare, _bucket, _ledger, _journal).Run));
     }
 
     private void StartWithin(long limit, int count, Func<Task> task)
     {
-        for (var i = 0; i < count; i++)
-        {
-            _cluster.Start("a request", async () =>
-            {
-                await _cluster.Delay(Random.Below((int)limit));
-                await task();
-            });
-        }
-    }
-
-    private string? Await(string name, Func<Task> task)
-    {
-        _cluster.Start(name, task);
-        return _cluster.AwaitTasks();
+        for (var i = 0; i < count; i++) _cluster.StartWithin(limit, "a request", task);
     }
 }

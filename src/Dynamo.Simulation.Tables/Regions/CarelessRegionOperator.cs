@@ -1,4 +1,3 @@
-using Dynamo.DynamoDb;
 using static Dynamo.Simulation.Tables.GlobalTable;
 
 namespace Dynamo.Simulation.Tables;

@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Dynamo.Simulation.Tables;
 
 /// <summary>A run of the regions profile: a global table in three clusters, with faults in and between them.</summary>
@@ -52,53 +50,31 @@ internal sealed class RegionRun
         return SimulatedRuntime.OnOwnThread(() => new RegionRun(environment, hooks, output).Run());
     }
 
-    private SimulationReport Run()
-    {
-        var clock = Stopwatch.StartNew();
-        string? crash = null, livenessViolation = null;
-        try
-        {
-            var checker = new RegionChecker(_clients, _journal);
-            livenessViolation = Start(0) ?? RunFaults() ?? First.AwaitTasks() ?? Await("convergence", checker.Run)
-                ?? Await("ending a replica", _operator.EndOneReplica) ?? Await("convergence of the rest", checker.Run)
-                ?? RunCommands();
-        }
-        catch (Exception error)
-        {
-            crash = error.ToString();
-        }
+    private SimulationReport Run() =>
+        _journal.Run(RunPhases, _regions) with { Environment = _environment, Acknowledged = _clients.Acknowledged };
 
-        foreach (var region in _regions)
-            _journal.Report(ConsensusInvariants.Name, region.Simulator.Invariants?.FirstViolation);
-        return new SimulationReport
-        {
-            Environment = _environment,
-            Crash = First.Runtime.Escape ?? crash,
-            NotLive = livenessViolation,
-            Verdict = _journal.Verdict,
-            Situations = _journal.Situations,
-            Acknowledged = _clients.Acknowledged,
-            VirtualTime = TimeSpan.FromMicroseconds(First.Now),
-            WallTime = clock.Elapsed,
-            Events = _regions.Sum(static region => region.Simulator.Events),
-            Hash = First.Simulator.Trace.Hash,
-        };
+    private string? RunPhases()
+    {
+        var checker = new RegionChecker(_clients, _journal);
+        return Start(0) ?? RunFaults() ?? First.AwaitTasks() ?? First.Await("convergence", checker.Run)
+            ?? First.Await("ending a replica", _operator.EndOneReplica)
+            ?? First.Await("convergence of the rest", checker.Run) ?? RunCommands();
     }
 
     // Each phase returns the liveness violation, or null. The faults of all regions start after the preparation.
     private string? Start(int region) => region == _regions.Length
-        ? Await("the first replica", _operator.Prepare)
-            ?? Await("a race", () => new RegionRaces(_regions, _network, _clients).Run(_environment.Seed))
-            ?? (_environment.Seed % 6 == 4 ? Await("the third replica", _operator.AddThirdUnderFaults) : null)
+        ? First.Await("the first replica", _operator.Prepare)
+            ?? First.Await("a race", () => new RegionRaces(_regions, _network, _clients).Run(_environment.Seed))
+            ?? (_environment.Seed % 6 == 4 ? First.Await("the third replica", _operator.AddThirdUnderFaults) : null)
         : _regions[region].Simulator.Network.WithoutFaults(() => _faults[region].Start(() => Start(region + 1)));
 
     private string? RunFaults()
     {
         _network.FaultRate = First.Random.Chance(0.5) ? 0.02 : 0.002;
         if (First.Random.Chance(0.2)) _network.BitsPerSecond = 16_000 << First.Random.Below(4);
-        for (var i = 0; i < _environment.Operations / 2; i++) StartWithin(Duration, "a client", _clients.RunOne);
-        for (var i = 0; i < _environment.Operations / 5; i++) StartWithin(Duration, "a fault", _operator.Disturb);
-        StartWithin(Duration / 4, "the third replica", _operator.AddThirdUnderFaults);
+        for (var i = 0; i < _environment.Operations / 2; i++) First.StartWithin(Duration, "a client", _clients.RunOne);
+        for (var i = 0; i < _environment.Operations / 5; i++) First.StartWithin(Duration, "a fault", _operator.Disturb);
+        First.StartWithin(Duration / 4, "the third replica", _operator.AddThirdUnderFaults);
         First.Simulator.Run(Duration);
         var lastPauseEnd = _regions.SelectMany(static region => region.Simulator.Nodes).Max(node => node.PausedUntil);
         _network.FaultRate = 0;
@@ -112,21 +88,9 @@ internal sealed class RegionRun
     private string? RunCommands()
     {
         var careless = new CarelessRegionOperator(_regions, _network, _clients, _journal);
-        var violation = Await("concurrent settings", new ConcurrentSettings(_network, _clients, _journal).Run)
-            ?? Await("deleting a former replica", careless.Prepare);
-        for (var i = 0; i < CarelessRegionOperator.Steps; i++) violation ??= Await("a command", careless.Step);
-        return violation ?? Await("following the advice in errors", careless.Finish);
-    }
-
-    private void StartWithin(long limit, string name, Func<Task> task) => First.Start(name, async () =>
-    {
-        await First.Delay(First.Random.Below((int)limit));
-        await task();
-    });
-
-    private string? Await(string name, Func<Task> task)
-    {
-        First.Start(name, task);
-        return First.AwaitTasks();
+        var violation = First.Await("concurrent settings", new ConcurrentSettings(_network, _clients, _journal).Run)
+            ?? First.Await("deleting a former replica", careless.Prepare);
+        for (var i = 0; i < CarelessRegionOperator.Steps; i++) violation ??= First.Await("a command", careless.Step);
+        return violation ?? First.Await("following the advice in errors", careless.Finish);
     }
 }

@@ -100,6 +100,20 @@ internal sealed class TableCluster
         }
     }
 
+    /// <summary>Starts a task after a random delay of less than <paramref name="limit"/> microseconds.</summary>
+    public void StartWithin(long limit, string name, Func<Task> task) => Start(name, async () =>
+    {
+        await Delay(Random.Below((int)limit));
+        await task();
+    });
+
+    /// <summary>Starts a task and runs until all tasks have ended. Returns the liveness violation, or null.</summary>
+    public string? Await(string name, Func<Task> task)
+    {
+        Start(name, task);
+        return AwaitTasks();
+    }
+
     /// <summary>Runs until all started tasks have ended. Returns the liveness violation, or null.</summary>
     public string? AwaitTasks() => Simulator.Run(LivenessLimit, () => _tasks.Count == 0)
         ? null

@@ -1,6 +1,4 @@
-using System.Diagnostics;
 using System.Text.Json;
-using Dynamo.DynamoDb;
 
 namespace Dynamo.Simulation.Tables;
 
@@ -55,35 +53,11 @@ internal sealed class TriggerRun(TableCluster cluster, RunJournal journal)
 
     private static string NumberOf(JsonElement record) => record.Text("dynamodb", "SequenceNumber")!;
 
-    private SimulationReport Run()
-    {
-        var clock = Stopwatch.StartNew();
-        string? crash = null, livenessViolation = null;
-        try
-        {
-            livenessViolation = Simulator.Network.WithoutFaults(() => _faults.Start(() => Await("the start", Create)))
-                ?? RunFaults() ?? Await("the delivery", Finish);
-        }
-        catch (Exception error)
-        {
-            crash = error.ToString();
-        }
+    private SimulationReport Run() => journal.Run(RunPhases, cluster) with { Acknowledged = _written.Count };
 
-        journal.Report(ConsensusInvariants.Name, Simulator.Invariants!.FirstViolation);
-        return new SimulationReport
-        {
-            Environment = Simulator.Environment,
-            Crash = cluster.Runtime.Escape ?? crash,
-            NotLive = livenessViolation,
-            Verdict = journal.Verdict,
-            Situations = journal.Situations,
-            Acknowledged = _written.Count,
-            VirtualTime = TimeSpan.FromMicroseconds(Simulator.Now),
-            WallTime = clock.Elapsed,
-            Events = Simulator.Events,
-            Hash = Simulator.Trace.Hash,
-        };
-    }
+    private string? RunPhases() =>
+        Simulator.Network.WithoutFaults(() => _faults.Start(() => cluster.Await("the start", Create)))
+        ?? RunFaults() ?? cluster.Await("the delivery", Finish);
 
     private async Task Create()
     {
@@ -106,17 +80,14 @@ internal sealed class TriggerRun(TableCluster cluster, RunJournal journal)
 
     private string? RunFaults()
     {
-        for (var i = 0; i < Simulator.Environment.Operations; i++) cluster.Start("a write", WriteOne);
+        for (var i = 0; i < Simulator.Environment.Operations; i++) cluster.StartWithin(Duration, "a write", WriteOne);
         cluster.Start("the outages", RunOutages);
         Simulator.Run(Duration);
-        var lastPauseEnd = Simulator.Nodes.Max(static node => node.PausedUntil);
-        _faults.HealAll();
-        return _faults.AwaitRing(lastPauseEnd) ?? _faults.AwaitGroups() ?? cluster.AwaitTasks();
+        return _faults.HealAndSettle() ?? cluster.AwaitTasks();
     }
 
     private async Task WriteOne()
     {
-        await cluster.Delay(Random.Below((int)Duration));
         var value = journal.NextId();
         if (Random.Chance(0.05)) _bad[value] = cluster.Pick(_failures);
         await cluster.Insist("PutItem", _table.Put(cluster.Pick(ItemNames.Hot), value));
@@ -164,11 +135,5 @@ internal sealed class TriggerRun(TableCluster cluster, RunJournal journal)
         foreach (var number in (await _handler.Status())!.Value.List("blocked_at"))
             if (_outages < 2 && !_bad.ContainsKey(_values.GetValueOrDefault($"{number}")))
                 journal.Report(Blocked, $"The trigger is blocked at {number}, which is a good record.");
-    }
-
-    private string? Await(string name, Func<Task> task)
-    {
-        cluster.Start(name, task);
-        return cluster.AwaitTasks();
     }
 }

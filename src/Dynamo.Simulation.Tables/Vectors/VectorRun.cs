@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using static Dynamo.Simulation.Tables.VectorClients;
 
 namespace Dynamo.Simulation.Tables;
@@ -52,35 +51,13 @@ internal sealed class VectorRun(TableCluster cluster, RunJournal journal)
     public static void DelayScans(TableCluster cluster, Func<SimulatedNode, long> microseconds) =>
         cluster.Simulator.DeferVectorStep = (node, step) => cluster.Runtime.After(node, microseconds(node), step);
 
-    private SimulationReport Run()
-    {
-        var clock = Stopwatch.StartNew();
-        string? crash = null, livenessViolation = null;
-        DelayScans(cluster, _ => Random.Below(Random.Chance(0.05) ? 300_000 : 10_000));
-        try
-        {
-            livenessViolation = Simulator.Network.WithoutFaults(() => _faults.Start(() => Await("the start", Fill)))
-                ?? RunFaults() ?? Await("the last searches", SearchAll);
-        }
-        catch (Exception error)
-        {
-            crash = error.ToString();
-        }
+    private SimulationReport Run() => journal.Run(RunPhases, cluster) with { Acknowledged = _clients.Acknowledged };
 
-        journal.Report(ConsensusInvariants.Name, Simulator.Invariants!.FirstViolation);
-        return new SimulationReport
-        {
-            Environment = Simulator.Environment,
-            Crash = cluster.Runtime.Escape ?? crash,
-            NotLive = livenessViolation,
-            Verdict = journal.Verdict,
-            Situations = journal.Situations,
-            Acknowledged = _clients.Acknowledged,
-            VirtualTime = TimeSpan.FromMicroseconds(Simulator.Now),
-            WallTime = clock.Elapsed,
-            Events = Simulator.Events,
-            Hash = Simulator.Trace.Hash,
-        };
+    private string? RunPhases()
+    {
+        DelayScans(cluster, _ => Random.Below(Random.Chance(0.05) ? 300_000 : 10_000));
+        return Simulator.Network.WithoutFaults(() => _faults.Start(() => cluster.Await("the start", Fill)))
+            ?? RunFaults() ?? cluster.Await("the last searches", SearchAll);
     }
 
     private async Task Fill()
@@ -91,18 +68,15 @@ internal sealed class VectorRun(TableCluster cluster, RunJournal journal)
 
     private string? RunFaults()
     {
-        for (var i = 0; i < Simulator.Environment.Operations; i++) cluster.Start("a request", RunOne);
+        for (var i = 0; i < Simulator.Environment.Operations; i++) cluster.StartWithin(Duration, "a request", RunOne);
         for (var at = 0L; at < Duration; at += CheckEvery) Simulator.After(at, CheckCaches);
         Simulator.Run(Duration);
-        var lastPauseEnd = Simulator.Nodes.Max(static node => node.PausedUntil);
-        _faults.HealAll();
-        return _faults.AwaitRing(lastPauseEnd) ?? _faults.AwaitGroups() ?? cluster.AwaitTasks();
+        return _faults.HealAndSettle() ?? cluster.AwaitTasks();
     }
 
     // Half of the writes are searched for at once, when a transaction's items may still be locked.
     private async Task RunOne()
     {
-        await cluster.Delay(Random.Below((int)Duration));
         var size = Random.Chance(0.3) ? 2 + Random.Below(8) : 1;
         var writes = Enumerable.Range(Random.Below(Keys - size + 1), size).Select(AnyWrite).ToList();
         await _clients.Write(writes);
@@ -156,11 +130,5 @@ internal sealed class VectorRun(TableCluster cluster, RunJournal journal)
         {
             return null;
         }
-    }
-
-    private string? Await(string name, Func<Task> task)
-    {
-        cluster.Start(name, task);
-        return cluster.AwaitTasks();
     }
 }

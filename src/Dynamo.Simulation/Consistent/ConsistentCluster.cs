@@ -33,6 +33,21 @@ internal sealed class ConsistentCluster
 
     private SimulationEnvironment Environment => _simulator.Environment;
 
+    /// <summary>Creates the simulator of a run, and connects a planted bug to it.</summary>
+    public static Simulator NewSimulator(SimulationEnvironment environment, Mutant? mutant, TextWriter? output)
+    {
+        var simulator = new Simulator(environment, mutant, Trace.Begin(environment, output));
+        if (mutant is ConsensusMutant consensus) consensus.Simulator = simulator;
+        return simulator;
+    }
+
+    /// <summary>Creates the run's report, after adding any violated invariant to the verdict.</summary>
+    public SimulationReport Report(Verdict verdict, string? livenessViolation)
+    {
+        if (_simulator.Invariants!.FirstViolation is { } violation) verdict.Add(ConsensusInvariants.Name, violation);
+        return SimulationReport.Of(_simulator, verdict, livenessViolation);
+    }
+
     /// <summary>Starts the nodes, creates the type, and starts the faults. Returns the liveness violation, or null.</summary>
     /// <param name="prepare">A step to run before the faults, which returns the same, or null.</param>
     public string? Start(Func<string?>? prepare = null)
@@ -52,6 +67,14 @@ internal sealed class ConsistentCluster
 
     /// <inheritdoc cref="FaultInjector.HealAll"/>
     public void HealAll() => _faults.HealAll();
+
+    /// <summary>Heals all faults and waits until the groups settle. Returns the liveness violation, or null.</summary>
+    public string? HealAndSettle()
+    {
+        var lastPauseEnd = _simulator.Nodes.Max(static node => node.PausedUntil);
+        HealAll();
+        return AwaitRing(lastPauseEnd) ?? AwaitGroups();
+    }
 
     /// <summary>Waits for late input and for membership changes. Returns the liveness violation, or null.</summary>
     /// <param name="lastPauseEnd">The time at which the input that pauses have held back arrives.</param>

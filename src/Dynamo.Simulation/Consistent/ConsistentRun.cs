@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Dynamo.Core;
 using Dynamo.Simulation.Linearizability;
 
@@ -30,22 +29,14 @@ internal sealed class ConsistentRun
 
     public static SimulationReport Run(SimulationEnvironment environment, Mutant? mutant, TextWriter? output)
     {
-        var clock = Stopwatch.StartNew();
         environment = HealingFaults.Configure(environment);
-        if (output is not null)
-            foreach (var line in environment.Describe()) output.WriteLine(line);
-        var run = new ConsistentRun(new Simulator(environment, mutant, new Trace(output)));
-        if (mutant is ConsensusMutant consensus) consensus.Simulator = run._simulator;
+        var run = new ConsistentRun(ConsistentCluster.NewSimulator(environment, mutant, output));
         var livenessViolation = run.RunPhases();
         var history = run._workload.History;
         var verdict = run.Check();
         if (livenessViolation is null) new StatusDrill(run._simulator, verdict).Run();
-        if (run._simulator.Invariants!.FirstViolation is { } violation) verdict.Add(ConsensusInvariants.Name, violation);
-        return new SimulationReport
+        return run._cluster.Report(verdict, livenessViolation) with
         {
-            Environment = environment,
-            NotLive = livenessViolation,
-            Verdict = verdict,
             Acknowledged = history.Count(static o => o is { Action: not RegisterAction.Get, Outcome: RegisterOutcome.Ok }),
             Consistent = new ConsistentCoverage(history, run.Groups.HighestEpoch, run.Groups.Damaged, run._loss.WasAccepted)
             {
@@ -53,10 +44,6 @@ internal sealed class ConsistentRun
                 Rollbacks = run._cluster.Rollback.Count,
                 HasHealed = run._cluster.Healing.HasHealed,
             },
-            VirtualTime = TimeSpan.FromMicroseconds(run._simulator.Now),
-            WallTime = clock.Elapsed,
-            Events = run._simulator.Events,
-            Hash = run._simulator.Trace.Hash,
         };
     }
 

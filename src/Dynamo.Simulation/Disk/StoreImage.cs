@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Diagnostics.CodeAnalysis;
 using Dynamo.Core;
 
 namespace Dynamo.Simulation;
@@ -133,33 +132,21 @@ internal sealed class StoreImage
         }
     }
 
-    public void SetRecord(PartitionId partition, Key key, StoredRecord? stored)
-    {
-        if (!_records.TryGetValue(partition, out var rows))
-        {
-            if (stored is null) return;
-            _records.Add(partition, rows = new Rows<StoredRecord>());
-        }
+    public void SetRecord(PartitionId partition, Key key, StoredRecord? row) => Set(_records, partition, key, row);
 
-        if (stored is not null) rows.Put(key, stored);
-        else rows.Remove(key);
-        if (rows.Count == 0) _records.Remove(partition);
-    }
-
-    public void SetHint(NodeId owner, Key key, Hint? hint)
-    {
-        if (!_hints.TryGetValue(owner, out var rows))
-        {
-            if (hint is null) return;
-            _hints.Add(owner, rows = new Rows<Hint>());
-        }
-
-        if (hint is not null) rows.Put(key, hint);
-        else rows.Remove(key);
-        if (rows.Count == 0) _hints.Remove(owner);
-    }
+    public void SetHint(NodeId owner, Key key, Hint? hint) => Set(_hints, owner, key, hint);
 
     public void ForgetLease(PartitionId partition) => _leases.Remove(partition);
+
+    // A table exists only while it has rows.
+    private static void Set<TId, T>(SortedDictionary<TId, Rows<T>> tables, TId id, Key key, T? row)
+        where TId : notnull where T : class
+    {
+        if (!tables.TryGetValue(id, out var rows)) tables.Add(id, rows = new Rows<T>());
+        if (row is not null) rows.Put(key, row);
+        else rows.Remove(key);
+        if (rows.Count == 0) tables.Remove(id);
+    }
 }
 
 /// <summary>A hash map of rows that can also be enumerated in key order.</summary>
@@ -170,8 +157,6 @@ internal sealed class Rows<T>
     private List<Key>? _order;
 
     public int Count => _rows.Count;
-
-    public bool TryGet(Key key, [MaybeNullWhen(false)] out T row) => _rows.TryGetValue(key, out row);
 
     public T? Find(Key key) => _rows.GetValueOrDefault(key);
 

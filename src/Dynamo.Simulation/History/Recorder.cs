@@ -27,8 +27,9 @@ internal sealed class Recorder(ContextCodec contexts, IReadOnlyList<SimulatedNod
     public void Ended(Operation operation, Outcome? outcome, long now)
     {
         operation.Outcome = outcome;
+        // Without a response, the end is the time at which the client gave up.
+        operation.Ended = outcome is null ? operation.Ended ?? now : now;
         if (outcome is null) return;
-        operation.Ended = now;
         var (token, returned) = outcome switch
         {
             Found found => (found.Context, found.Siblings),

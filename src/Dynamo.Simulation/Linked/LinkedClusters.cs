@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Dynamo.Core;
 
 namespace Dynamo.Simulation;
@@ -34,24 +33,14 @@ internal sealed class LinkedClusters
 
     public static SimulationReport Run(SimulationEnvironment environment, Mutant? mutant, TextWriter? output)
     {
-        var clock = Stopwatch.StartNew();
-        if (output is not null)
-            foreach (var line in environment.Describe()) output.WriteLine(line);
-        var trace = new Trace(output);
-        var run = new LinkedClusters(environment, mutant, trace);
+        var run = new LinkedClusters(environment, mutant, Trace.Begin(environment, output));
         var livenessViolation = run.RunPhases();
-        return new SimulationReport
+        var verdict = livenessViolation is null ? run._workload.Verify() : new Verdict();
+        return SimulationReport.Of(run._local, verdict, livenessViolation) with
         {
-            Environment = environment,
-            NotLive = livenessViolation,
-            Verdict = livenessViolation is null ? run._workload.Verify() : new Verdict(),
             Acknowledged = run._workload.History.Operations.Count(static o => o.IsAcknowledgedWrite),
             SiblingsMax = run.Clusters.Max(static cluster => cluster.Recorder.History.SiblingsSeen),
             HintsLeft = run.Clusters.Sum(static cluster => cluster.HintsLeft),
-            VirtualTime = TimeSpan.FromMicroseconds(run._local.Now),
-            WallTime = clock.Elapsed,
-            Events = run._local.Events,
-            Hash = trace.Hash,
         };
     }
 

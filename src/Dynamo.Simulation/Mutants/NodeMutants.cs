@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Dynamo.Core;
 
 namespace Dynamo.Simulation;

@@ -107,7 +107,7 @@ internal sealed class CoordinationCost
             Action request = (i % 2, isClientDriven) switch
             {
                 (0, true) => () => client.Get(key, gets),
-                (0, false) => () => Get(world, any, key, gets),
+                (0, false) => () => world.Measure(any, new GetRequest(key, GetOptions.None), gets),
                 (_, true) => () => Put(world, world.OwnersOf(key)[0], key, puts),
                 _ => () => Put(world, any, key, puts),
             };
@@ -119,26 +119,8 @@ internal sealed class CoordinationCost
         return [Mean(gets), P999(gets), Mean(puts), P999(puts)];
     }
 
-    private static void Get(PaperWorld world, NodeId at, Key key, List<long> latencies)
-    {
-        var began = world.Now;
-        world.Request(at, new GetRequest(key, GetOptions.None), outcome =>
-        {
-            Invariant.Holds(outcome is Found, "A written key is found.");
-            latencies.Add(world.Now - began);
-        });
-    }
-
-    private static void Put(PaperWorld world, NodeId at, Key key, List<long>? latencies)
-    {
-        var began = world.Now;
-        var value = new Value { Body = new byte[100] };
-        world.Request(at, new PutRequest(key, default, value, PutOptions.None), outcome =>
-        {
-            Invariant.Holds(outcome is Stored, "A put succeeds when there are no faults.");
-            latencies?.Add(world.Now - began);
-        });
-    }
+    private static void Put(PaperWorld world, NodeId at, Key key, List<long>? latencies) =>
+        world.Measure(at, new PutRequest(key, default, new Value { Body = new byte[100] }, PutOptions.None), latencies);
 
     private static long Link(Prng random)
     {
@@ -149,7 +131,8 @@ internal sealed class CoordinationCost
 
     private static double Mean(List<long> latencies) => latencies.Average() / 1000;
 
-    private static double P999(List<long> latencies)
+    /// <summary>Sorts latencies in microseconds, and returns their p99.9 in milliseconds.</summary>
+    public static double P999(List<long> latencies)
     {
         latencies.Sort();
         return latencies[(int)(latencies.Count * 0.999)] / 1000.0;

@@ -80,6 +80,17 @@ internal sealed class PaperWorld
         });
     }
 
+    /// <summary>Sends a put, or a get of a written key, and adds its latency to a list unless that is null.</summary>
+    public void Measure(NodeId at, ClientRequest request, List<long>? latencies)
+    {
+        var began = Now;
+        Request(at, request, outcome =>
+        {
+            Invariant.Holds(outcome is Stored or Found, "Without faults, a put succeeds and a written key is found.");
+            latencies?.Add(Now - began);
+        });
+    }
+
     /// <summary>Advances virtual time until nothing is in flight.</summary>
     public void Run()
     {

@@ -32,9 +32,6 @@ internal sealed class TokenRing
     /// <summary>The number of nodes (S).</summary>
     public int Nodes { get; }
 
-    /// <summary>The total number of tokens, S times T.</summary>
-    public int Count => _tokens.Length;
-
     /// <summary>Generates a ring with <paramref name="tokensPerNode"/> random tokens per node.</summary>
     public static TokenRing Generate(int nodes, int tokensPerNode, Prng random) => new(
         nodes,

@@ -123,22 +123,15 @@ internal sealed class WriteBuffer
         }
 
         world.Run();
-        latencies.Sort();
-        return latencies[(int)(latencies.Count * 0.999)] / 1000.0;
+        return CoordinationCost.P999(latencies);
     }
 
     private static Key KeyOf(string name) => Key.Of("carts", name);
 
     private static void Put(PaperWorld world, NodeId at, string name, int durable, List<long>? latencies)
     {
-        var began = world.Now;
         var options = new PutOptions { W = QuorumSize.Of(2), DW = QuorumSize.Of(durable) };
-        var request = new PutRequest(KeyOf(name), default, new Value { Body = new byte[100] }, options);
-        world.Request(at, request, outcome =>
-        {
-            Invariant.Holds(outcome is Stored, "A put succeeds when there are no faults.");
-            latencies?.Add(world.Now - began);
-        });
+        world.Measure(at, new PutRequest(KeyOf(name), default, new Value { Body = new byte[100] }, options), latencies);
     }
 
     private static long Sync(int rows, Prng random)

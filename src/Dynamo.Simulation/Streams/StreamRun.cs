@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Dynamo.Core;
 using Dynamo.Simulation.Linearizability;
 
@@ -45,27 +44,14 @@ internal sealed class StreamRun
 
     public static SimulationReport Run(SimulationEnvironment environment, Mutant? mutant, TextWriter? output)
     {
-        var clock = Stopwatch.StartNew();
-        if (output is not null)
-            foreach (var line in environment.Describe()) output.WriteLine(line);
-        var run = new StreamRun(new Simulator(environment, mutant, new Trace(output)), mutant);
-        if (mutant is ConsensusMutant consensus) consensus.Simulator = run._simulator;
+        var run = new StreamRun(ConsistentCluster.NewSimulator(environment, mutant, output), mutant);
         var livenessViolation = run.RunPhases();
         var history = run._table.History;
         var verdict = livenessViolation is null ? StreamChecker.Check(history, run._cluster.ClockSkew) : new Verdict();
-        if (run._simulator.Invariants!.FirstViolation is { } violation)
-            verdict.Add(ConsensusInvariants.Name, violation);
-        return new SimulationReport
+        return run._cluster.Report(verdict, livenessViolation) with
         {
-            Environment = environment,
-            NotLive = livenessViolation,
-            Verdict = verdict,
             Acknowledged = history.Writes.Count(static write => write.Outcome == RegisterOutcome.Ok),
             Streams = history,
-            VirtualTime = TimeSpan.FromMicroseconds(run._simulator.Now),
-            WallTime = clock.Elapsed,
-            Events = run._simulator.Events,
-            Hash = run._simulator.Trace.Hash,
         };
     }
 

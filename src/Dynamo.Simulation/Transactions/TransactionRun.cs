@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Dynamo.Core;
 using Dynamo.Simulation.Linearizability;
 using Dynamo.Simulation.Serializability;
@@ -64,20 +63,12 @@ internal sealed class TransactionRun
 
     public static SimulationReport Run(SimulationEnvironment environment, Mutant? mutant, TextWriter? output)
     {
-        var clock = Stopwatch.StartNew();
-        if (output is not null)
-            foreach (var line in environment.Describe()) output.WriteLine(line);
-        var run = new TransactionRun(new Simulator(environment, mutant, new Trace(output)));
-        if (mutant is ConsensusMutant consensus) consensus.Simulator = run._simulator;
+        var run = new TransactionRun(ConsistentCluster.NewSimulator(environment, mutant, output));
         var livenessViolation = run.RunPhases();
         var history = run._workload.History;
         var verdict = run.Check();
-        if (run._simulator.Invariants!.FirstViolation is { } violation) verdict.Add(ConsensusInvariants.Name, violation);
-        return new SimulationReport
+        return run._cluster.Report(verdict, livenessViolation) with
         {
-            Environment = environment,
-            NotLive = livenessViolation,
-            Verdict = verdict,
             Acknowledged = history.Count(static o => o is { IsRead: false, Outcome: RegisterOutcome.Ok }),
             Transactions = new TransactionCoverage(history, run._coordinators.Killed, run._coordinators.Paused)
             {
@@ -86,10 +77,6 @@ internal sealed class TransactionRun
                 Damaged = run._cluster.Groups.Damaged,
                 LossAccepted = run._beforeOverwrite != int.MaxValue,
             },
-            VirtualTime = TimeSpan.FromMicroseconds(run._simulator.Now),
-            WallTime = clock.Elapsed,
-            Events = run._simulator.Events,
-            Hash = run._simulator.Trace.Hash,
         };
     }
 

@@ -61,7 +61,7 @@ internal sealed class CounterWorkload
         var isRead = _random.Chance(0.3);
         if (!isRead) _begun[key]++;
         var delta = isRead ? 0 : IncrementDigits.Next(earlierIncrements, down: _random.Chance(0.3));
-        var options = isRead ? PutOptions.None : RandomOptions();
+        var options = isRead ? PutOptions.None : DataWorkload.RandomPutOptions(_random, _simulator);
         var operation = new Operation
         {
             Id = _simulator.Recorder.History.Operations.Count + 1,
@@ -82,23 +82,10 @@ internal sealed class CounterWorkload
         {
             if (operation.Ended is not null) return;
             _simulator.Recorder.Ended(operation, outcome, _simulator.Now);
-            operation.Ended ??= _simulator.Now;
             _inFlight--;
             if (_simulator.Trace.Tells) _simulator.Trace.WriteLine(_simulator.Now, client, $"{operation.Id}: {TraceFormatter.Of(outcome)}");
             _simulator.After(ThinkTime(), () => NextOperation(client, key));
         });
-    }
-
-    private PutOptions RandomOptions()
-    {
-        var options = _random.Below(5) switch
-        {
-            0 => new PutOptions { W = QuorumSize.One },
-            1 => new PutOptions { W = QuorumSize.All },
-            _ => PutOptions.None,
-        };
-        if (_simulator.Environment.Buffer > 0 && _random.Chance(0.2)) options = options with { DW = QuorumSize.Of(0) };
-        return _random.Chance(0.2) ? options with { ReturnBody = true } : options;
     }
 
     // Longer than in the other workloads, so that the few increments span the whole run.

@@ -63,6 +63,19 @@ internal sealed class DataWorkload
         if (_inFlight > 0) _simulator.Run(10_000_000, () => _inFlight == 0);
     }
 
+    /// <summary>Generates the options of an update of a set, a map or a counter.</summary>
+    public static PutOptions RandomPutOptions(Prng random, Simulator simulator)
+    {
+        var options = random.Below(5) switch
+        {
+            0 => new PutOptions { W = QuorumSize.One },
+            1 => new PutOptions { W = QuorumSize.All },
+            _ => PutOptions.None,
+        };
+        if (simulator.Environment.Buffer > 0 && random.Chance(0.2)) options = options with { DW = QuorumSize.Of(0) };
+        return random.Chance(0.2) ? options with { ReturnBody = true } : options;
+    }
+
     private static bool HasAllUpdates(DataHistory history) =>
         history.Operations.Count(static o => !o.Steps.IsEmpty) >= MaxUpdates;
 
@@ -85,7 +98,7 @@ internal sealed class DataWorkload
             6 => StaleResponse(history),
             _ => null,
         };
-        var options = isRead ? PutOptions.None : RandomPutOptions();
+        var options = isRead ? PutOptions.None : RandomPutOptions(_random, _simulator);
         var operation = new DataOperation
         {
             Id = history.Operations.Count + 1,
@@ -142,18 +155,6 @@ internal sealed class DataWorkload
         history.Operations.Count == 0 ? null : history.Operations[_random.Below(history.Operations.Count)].Returned;
 
     private GetOptions RandomGetOptions() => _random.Chance(0.2) ? new GetOptions { R = QuorumSize.One } : GetOptions.None;
-
-    private PutOptions RandomPutOptions()
-    {
-        var options = _random.Below(5) switch
-        {
-            0 => new PutOptions { W = QuorumSize.One },
-            1 => new PutOptions { W = QuorumSize.All },
-            _ => PutOptions.None,
-        };
-        if (_simulator.Environment.Buffer > 0 && _random.Chance(0.2)) options = options with { DW = QuorumSize.Of(0) };
-        return _random.Chance(0.2) ? options with { ReturnBody = true } : options;
-    }
 
     private void WriteTrace(DataHistory history, DataOperation operation, string text) =>
         _simulator.Trace.WriteLine(_simulator.Now, operation.Client, $"{operation.Id} of {history.Key.ToPlain()}: {text}");

@@ -176,7 +176,6 @@ internal sealed class IndexWorkload
             if (operation.Ended is not null) return;
             operation.FastestClock = _simulator.Clocks.Fastest;
             _simulator.Recorder.Ended(operation, outcome, _simulator.Now);
-            operation.Ended ??= _simulator.Now;
             if (WorkloadClient.TokenOf(outcome) is { IsEmpty: false } token) _contexts[operation.Key] = token;
             if (_simulator.Trace.Tells) _simulator.Trace.WriteLine(_simulator.Now, client, $"{operation.Id}: {TraceFormatter.Of(outcome)}");
             ended();

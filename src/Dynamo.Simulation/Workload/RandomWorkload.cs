@@ -166,8 +166,6 @@ internal sealed class RandomWorkload
         if (node.Machine?.Membership.State.Settled.Number >= operation.Coming?.Number) operation.Coming = null;
         operation.FastestClock = _simulator.Clocks.Fastest;
         _simulator.Recorder.Ended(operation, outcome, _simulator.Now);
-        // Without a response, the end is the time at which the client gave up.
-        operation.Ended ??= _simulator.Now;
     }
 
     private GetOptions RandomGetOptions() => _random.Below(4) switch

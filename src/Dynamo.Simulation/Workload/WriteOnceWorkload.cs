@@ -171,7 +171,6 @@ internal sealed class WriteOnceWorkload
         {
             operation.FastestClock = _simulator.Clocks.Fastest;
             _simulator.Recorder.Ended(operation, outcome, _simulator.Now);
-            operation.Ended ??= _simulator.Now;
             ended();
         });
 
