@@ -1,6 +1,4 @@
 using System.CommandLine;
-using System.CommandLine.Help;
-using System.CommandLine.Invocation;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using Dynamo.Bench.Figures;
@@ -164,8 +162,7 @@ internal sealed class BenchCommand : RootCommand
             _steps, _valueBytes, _partitions, _rate, _vectors, _operations,
         ];
         foreach (var option in options) Add(option);
-        var help = Options.OfType<HelpOption>().Single();
-        help.Action = new ExtendedHelpAction((HelpAction)help.Action!);
+        Chaos.ExtendedHelpAction.AddTo(this, ExtendedHelp);
         SetAction((parse, cancel) => Run(parse, cancel));
     }
 
@@ -302,17 +299,6 @@ internal sealed class BenchCommand : RootCommand
         {
             Console.Error.WriteLine(message);
             return Usage;
-        }
-    }
-
-    /// <summary>Prints the standard help followed by the scenario list and examples.</summary>
-    private sealed class ExtendedHelpAction(HelpAction usual) : SynchronousCommandLineAction
-    {
-        public override int Invoke(ParseResult parseResult)
-        {
-            var result = usual.Invoke(parseResult);
-            parseResult.InvocationConfiguration.Output.WriteLine(ExtendedHelp);
-            return result;
         }
     }
 }

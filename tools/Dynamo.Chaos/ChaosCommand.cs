@@ -1,6 +1,4 @@
 using System.CommandLine;
-using System.CommandLine.Help;
-using System.CommandLine.Invocation;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using Dynamo.Chaos.Beds;
@@ -126,8 +124,7 @@ internal sealed class ChaosCommand : RootCommand
         foreach (var option in (Option[])[_minutes, _nodes, _seed, _faults, _linked, _setTest, _adds, _consistent, _transactions, _dynamoDb, _watch, _increments, _longValues, _engine, _histories, _json, _node, _client]) Add(option);
         Add(_journal);
         Add(_regions);
-        var help = Options.OfType<HelpOption>().Single();
-        help.Action = new ExtendedHelpAction((HelpAction)help.Action!);
+        ExtendedHelpAction.AddTo(this, ExtendedHelp);
         SetAction((parse, cancel) => Run(parse, cancel));
     }
 
@@ -244,15 +241,4 @@ internal sealed class ChaosCommand : RootCommand
     }
 
     private static bool IsSame(string name, string other) => name.Equals(other, StringComparison.OrdinalIgnoreCase);
-
-    /// <summary>Prints the standard help followed by the fault list and examples.</summary>
-    private sealed class ExtendedHelpAction(HelpAction usual) : SynchronousCommandLineAction
-    {
-        public override int Invoke(ParseResult parseResult)
-        {
-            var result = usual.Invoke(parseResult);
-            parseResult.InvocationConfiguration.Output.WriteLine(ExtendedHelp);
-            return result;
-        }
-    }
 }

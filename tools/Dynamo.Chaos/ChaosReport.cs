@@ -138,8 +138,6 @@ internal sealed record ChaosReport : IReport
         };
     }
 
-    public string ToJson() => JsonSerializer.Serialize(this, Format);
-
     /// <summary>Formats the report as lines of text.</summary>
     public IEnumerable<string> Describe()
     {

@@ -2,7 +2,6 @@ using Dynamo.Chaos.Beds;
 using Dynamo.Chaos.Checkers;
 using Dynamo.Chaos.Faults;
 using Dynamo.Chaos.Watching;
-using Dynamo.Core;
 using Dynamo.Testing.Load;
 
 namespace Dynamo.Chaos;
@@ -20,16 +19,11 @@ internal static class ChaosRun
     /// </summary>
     public static async Task<ChaosReport> Run(ChaosOptions options, Testbed bed, string run, Action<string> log, CancellationToken cancel)
     {
-        using var fleet = new Fleet(
-            bed, options.Nodes + options.LinkedNodes, options.NodeProgram, run, options.Histories,
-            // A journal, two snapshots and the final conversion need more space than one database.
-            diskMegabytes: options.Engine == "sqlite" ? 64 : 192, options.LinkedNodes);
-        fleet.Engine = options.Engine;
+        // A journal, two snapshots and the final conversion need more space than one database.
+        using var fleet = new Fleet(options, bed, run, diskMegabytes: options.Engine == "sqlite" ? 64 : 192);
         fleet.Settings = WatchCheck.NodeSettings(options);
         var choices = Fault.Possible(options.Faults, fleet, log);
-        int[] all = [.. Enumerable.Range(0, fleet.Count)];
-        foreach (var node in all) fleet.Start(node);
-        await fleet.WhenConnected(cancel);
+        await fleet.StartAll(cancel);
         var owners = await fleet.Owners();
 
         await fleet.MakeType(LatestType, """{"last_write_wins":true}""", cancel);
@@ -62,12 +56,12 @@ internal static class ChaosRun
         await sets.ReadEverything();
         await lists.ListEverything();
         var clients = new ClientHistories(load.History, sets.History, latest.History, lists.Lists);
-        foreach (var node in all)
-            if (await fleet.Terminate(node) is not 0 and var code) findings.Add($"{Testbed.NameOf(node)} ended with exit code {code}.");
+        await fleet.TerminateAll(findings);
 
         if (fleet.Engine != "sqlite") await ConvertToSqlite(fleet, cancel);
         var ending = Endings.Read(
-            [.. all.Select(i => fleet.Disk(i).Folder)], owners, SharedLoadState.Bucket, clients.Values.Select(static l => l.Key).Distinct().Order(StringComparer.Ordinal));
+            [.. fleet.Nodes.Select(i => fleet.Disk(i).Folder)], owners, SharedLoadState.Bucket,
+            clients.Values.Select(static l => l.Key).Distinct().Order(StringComparer.Ordinal));
         // Cross-cluster replication is asynchronous, so for listings the clusters count as partitioned throughout.
         IReadOnlyList<FaultWindow> windows = options.LinkedNodes == 0 ? nemesis.Windows
             : [.. nemesis.Windows, new FaultWindow("way", "from one cluster to the other", 0, 0, rested, rested, []) { Apart = fleet.Clusters[1] }];

@@ -32,28 +32,32 @@ internal sealed class Fleet : IDisposable
     private readonly SmallDisk[] _disks;
 
     /// <summary>Creates the nodes' disks without starting any node.</summary>
+    /// <param name="options">The run's options. Linked nodes follow the others, and form a second cluster.</param>
     /// <param name="bed">The network environment.</param>
-    /// <param name="nodes">The total number of nodes.</param>
-    /// <param name="program">The path of the node's DLL or launcher.</param>
     /// <param name="root">The parent of the data directories.</param>
-    /// <param name="logs">The directory for node logs.</param>
     /// <param name="diskMegabytes">The size of each node's disk.</param>
-    /// <param name="linkedNodes">The number of nodes, counted from the end, that form a second cluster.</param>
-    public Fleet(Testbed bed, int nodes, string program, string root, string logs, int diskMegabytes, int linkedNodes = 0)
+    public Fleet(ChaosOptions options, Testbed bed, string root, int diskMegabytes = 192)
     {
-        (_bed, _program, _logs) = (bed, program, logs);
-        int[] all = [.. Enumerable.Range(0, nodes)];
-        Clusters = linkedNodes == 0 ? [all] : [all[..^linkedNodes], all[^linkedNodes..]];
-        ClockOffsets = new TimeSpan[nodes];
-        _disks = [.. Enumerable.Range(0, nodes).Select(i => new SmallDisk(Path.Combine(root, Testbed.NameOf(i)), diskMegabytes))];
+        (_bed, _program, _logs, Engine) = (bed, options.NodeProgram, options.Histories, options.Engine);
+        Nodes = [.. Enumerable.Range(0, options.Nodes + options.LinkedNodes)];
+        Clusters = options.LinkedNodes == 0 ? [Nodes] : [Nodes[..options.Nodes], Nodes[options.Nodes..]];
+        ClockOffsets = new TimeSpan[Count];
+        _disks = [.. Nodes.Select(node => new SmallDisk(Path.Combine(root, Testbed.NameOf(node)), diskMegabytes))];
         _nodes = new NodeLauncher(
             bed, (node, command) => new(command, line => AppendLog(node, line)), TimeSpan.FromSeconds(5));
+        // The timeout exceeds the nodes' request timeout, so that their errors arrive.
+        ClientHttp = new HttpClient(bed.HttpHandler()) { Timeout = TimeSpan.FromSeconds(12) };
     }
 
     /// <summary>The maximum time to detect an unresponsive node.</summary>
     public static TimeSpan Detection => (PingEvery * SuspectAfter) + ReplicaTimeout;
 
-    public int Count => _disks.Length;
+    public int[] Nodes { get; }
+
+    public int Count => Nodes.Length;
+
+    /// <summary>The connections of the load.</summary>
+    public HttpClient ClientHttp { get; }
 
     /// <summary>The nodes of each cluster: of one, or of two that are linked.</summary>
     public IReadOnlyList<int[]> Clusters { get; }
@@ -74,7 +78,7 @@ internal sealed class Fleet : IDisposable
     public Testbed Testbed => _bed;
 
     /// <summary>The storage engine of the nodes that are started from now on.</summary>
-    public string Engine { get; set; } = "sqlite";
+    public string Engine { get; set; }
 
     /// <summary>Additional settings for the nodes that start from now on, as <c>key=value</c>.</summary>
     public IReadOnlyList<string> Settings { get; set; } = [];
@@ -107,6 +111,21 @@ internal sealed class Fleet : IDisposable
             node, ClusterOf(node), [.. ClockSkewFault.Prefix(ClockOffsets[node]), .. program], SettingsOf(node));
     }
 
+    /// <summary>Starts all nodes, and waits until they are connected.</summary>
+    public Task StartAll(CancellationToken cancel)
+    {
+        foreach (var node in Nodes) Start(node);
+        return WhenConnected(cancel);
+    }
+
+    /// <summary>Stops all nodes gracefully, and adds a finding for each that fails.</summary>
+    public async Task TerminateAll(List<string> findings)
+    {
+        foreach (var node in Nodes)
+            if (await Terminate(node) is not 0 and var code)
+                findings.Add($"{Testbed.NameOf(node)} ended with exit code {code}.");
+    }
+
     /// <summary>The paused node, or null if there is none.</summary>
     public int? Frozen { get; private set; }
 
@@ -122,12 +141,6 @@ internal sealed class Fleet : IDisposable
     {
         Frozen = null;
         Signal(node, Kernel.SigCont);
-    }
-
-    /// <summary>Sends a signal to a node's process.</summary>
-    public void Signal(int node, int signal)
-    {
-        if (IsAlive(node)) Kernel.Signal(_nodes[node].Id, signal);
     }
 
     /// <summary>Kills a node with SIGKILL.</summary>
@@ -251,7 +264,13 @@ internal sealed class Fleet : IDisposable
     public void Dispose()
     {
         _nodes.Dispose();
+        ClientHttp.Dispose();
         foreach (var disk in _disks) disk.Dispose();
+    }
+
+    private void Signal(int node, int signal)
+    {
+        if (IsAlive(node)) Kernel.Signal(_nodes[node].Id, signal);
     }
 
     private void AppendLog(int node, string line)

@@ -10,11 +10,10 @@ namespace Dynamo.Chaos;
 /// client touches these keys, so a resurrected value is still there at the end.
 /// </remarks>
 internal sealed class FreshKeyClients(
-    Fleet fleet, Ownership owners, LoadDrivers values, LoadDrivers latest, string latestType, SetLoad sets) : IDisposable
+    Fleet fleet, Ownership owners, LoadDrivers values, LoadDrivers latest, string latestType, SetLoad sets)
+    : ClientGroup
 {
     private const int Clients = 6, LookEveryMilliseconds = 100, AtOnce = 8, CalmRounds = 15;
-    private readonly CancellationTokenSource _stop = new();
-    private readonly List<Task> _clients = [];
     private int _names, _all, _frozen;
 
     /// <summary>The number of keys started, and how many of them while their first owner was paused.</summary>
@@ -23,27 +22,14 @@ internal sealed class FreshKeyClients(
     /// <summary>Starts the clients.</summary>
     public void Start(ulong seed)
     {
-        for (var i = 0; i < Clients; i++) _clients.Add(Act($"errand{i + 1}", new Prng(seed ^ (ulong)(0xE44A + i))));
-    }
-
-    /// <summary>Stops the clients and waits for requests in flight.</summary>
-    public async Task Stop()
-    {
-        await _stop.CancelAsync();
-        await Task.WhenAll(_clients);
-    }
-
-    public void Dispose()
-    {
-        _stop.Cancel();
-        _stop.Dispose();
+        for (var i = 0; i < Clients; i++) Running.Add(Act($"errand{i + 1}", new Prng(seed ^ (ulong)(0xE44A + i))));
     }
 
     private async Task Act(string name, Prng random)
     {
         var (value, last, set) = (values.Client(name), latest.Client(name), sets.Client(name));
         var inThisPause = 0;
-        while (!_stop.IsCancellationRequested)
+        while (!Stopping.IsCancellationRequested)
         {
             await Task.Delay(1 + random.Below(2 * LookEveryMilliseconds));
             var frozen = fleet.Frozen;

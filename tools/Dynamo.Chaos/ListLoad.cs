@@ -1,62 +1,44 @@
 using System.Text.Json;
 using Dynamo.Chaos.Checkers;
 using Dynamo.Core;
+using Dynamo.Testing;
 using Dynamo.Testing.Load;
 
 namespace Dynamo.Chaos;
 
 /// <summary>A client that repeatedly lists all keys at a random node.</summary>
-internal sealed class ListLoad : IDisposable
+/// <param name="fleet">The nodes under test.</param>
+/// <param name="path">The file of the history.</param>
+internal sealed class ListLoad(Fleet fleet, string path) : ClientGroup
 {
     private const int PauseMilliseconds = 500;
-    private readonly Fleet _fleet;
-    private readonly HttpClient _http;
-    private readonly StreamWriter _file;
+    private readonly StreamWriter _file = new(path);
     private readonly List<ListLine> _lists = [];
-    private readonly CancellationTokenSource _stop = new();
-    private Task _client = Task.CompletedTask;
-
-    /// <summary>Prepares the client, which writes its history to <paramref name="path"/>.</summary>
-    public ListLoad(Fleet fleet, string path)
-    {
-        _fleet = fleet;
-        _http = new HttpClient(fleet.Testbed.HttpHandler()) { Timeout = LoadDrivers.RequestTimeout };
-        _file = new StreamWriter(path);
-    }
 
     /// <summary>All listings. Read this only after the client has stopped.</summary>
     public IReadOnlyCollection<ListLine> Lists => _lists;
 
     /// <summary>Starts the client.</summary>
-    public void Start(ulong seed) => _client = Act(new Prng(seed));
-
-    /// <summary>Stops the client and waits for the request in flight.</summary>
-    public async Task Stop()
-    {
-        await _stop.CancelAsync();
-        await _client;
-    }
+    public void Start(ulong seed) => Running.Add(Act(new Prng(seed)));
 
     /// <summary>Makes a final listing at every node, after all faults have healed.</summary>
     public async Task ListEverything()
     {
-        for (var node = 0; node < _fleet.Count; node++) await List(node, atTheEnd: true);
+        for (var node = 0; node < fleet.Count; node++) await List(node, atTheEnd: true);
     }
 
-    public void Dispose()
+    public override void Dispose()
     {
-        _stop.Cancel();
+        base.Dispose();
         _file.Dispose();
-        _http.Dispose();
-        _stop.Dispose();
     }
 
     private async Task Act(Prng random)
     {
-        while (!_stop.IsCancellationRequested)
+        while (!Stopping.IsCancellationRequested)
         {
-            var node = random.Below(_fleet.Count);
-            if (node != _fleet.Frozen) await List(node, atTheEnd: false);
+            var node = random.Below(fleet.Count);
+            if (node != fleet.Frozen) await List(node, atTheEnd: false);
             await Task.Delay(1 + random.Below(2 * PauseMilliseconds));
         }
     }
@@ -64,32 +46,16 @@ internal sealed class ListLoad : IDisposable
     private async Task List(int node, bool atTheEnd)
     {
         var began = HistoryLine.Now;
-        HashSet<string>? names = null;
-        string? error = null;
-        try
-        {
-            var url = $"{_fleet.Testbed.Url(node)}/buckets/{SharedLoadState.Bucket}/keys?keys=true";
-            using var response = await _http.GetAsync(new Uri(url));
-            var body = await response.Content.ReadAsStringAsync();
-            if (response.IsSuccessStatusCode)
-            {
-                using var json = JsonDocument.Parse(body);
-                names = [.. json.RootElement.GetProperty("keys").EnumerateArray().Select(static k => k.GetString()!)];
-            }
-            else error = $"{(int)response.StatusCode} {body.Trim()}";
-        }
-        catch (Exception fault) when (fault is HttpRequestException or TaskCanceledException or IOException or JsonException)
-        {
-            error = fault.Message;
-        }
-
+        var url = $"{fleet.Testbed.Url(node)}/buckets/{SharedLoadState.Bucket}/keys?keys=true";
+        var reply = await HttpReply.Send(fleet.ClientHttp, HttpMethod.Get, url);
+        var keys = reply.IsSuccess ? NodeLauncher.JsonOf(reply.Body)?.GetProperty("keys") : null;
         var line = new ListLine
         {
             Node = node,
             Began = began,
             Ended = HistoryLine.Now,
-            Names = names,
-            Error = error,
+            Names = keys?.EnumerateArray().Select(static key => key.GetString()!).ToHashSet(),
+            Error = keys is null ? reply.Error ?? "The response is not JSON." : null,
             AtTheEnd = atTheEnd,
         };
         _lists.Add(line);

@@ -8,20 +8,14 @@ namespace Dynamo.Chaos;
 /// Clients that share a set of keys: HTTP clients bound to one node each, and Dynamo.Client users in a separate
 /// process.
 /// </summary>
-internal sealed class LoadDrivers : IDisposable
+internal sealed class LoadDrivers : ClientGroup
 {
-    /// <summary>The HTTP timeout. It exceeds the nodes' request timeout so that their errors arrive.</summary>
-    public static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(12);
-
     private const int OverLibrary = 8, PauseMilliseconds = 60;
     private readonly Fleet _fleet;
-    private readonly HttpClient _http;
     private readonly SharedLoadState _state;
     private readonly History _history;
     private readonly string _type;
     private readonly int _perNode;
-    private readonly CancellationTokenSource _stop = new();
-    private readonly List<Task> _clients = [];
     private LaunchedProcess? _library;
 
     /// <summary>Prepares the load without starting it.</summary>
@@ -33,7 +27,6 @@ internal sealed class LoadDrivers : IDisposable
     public LoadDrivers(Fleet fleet, string path, int keys, int perNode, string? type = null)
     {
         (_fleet, _perNode, _type) = (fleet, perNode, type is null ? "" : $"/types/{type}");
-        _http = new HttpClient(fleet.Testbed.HttpHandler()) { Timeout = RequestTimeout };
         _history = new History(path);
         _state = new SharedLoadState(first: 1, step: 2, keys, _history.Note);
     }
@@ -57,19 +50,17 @@ internal sealed class LoadDrivers : IDisposable
                 var target = Target(node, longValues);
                 var client = new LoadClient(
                     $"http{node + 1}.{i + 1}", target, _state, seed + (ulong)((node * _perNode) + i), TimeSpan.FromMilliseconds(PauseMilliseconds));
-                _clients.Add(client.Run(_stop.Token));
+                Running.Add(client.Run(Stopping));
             }
         }
 
         if (clientProgram is not null) StartLibrary(seed + 1000, clientProgram, run);
     }
 
-    /// <summary>Stops the clients and waits for requests in flight.</summary>
-    public async Task Stop()
+    public override async Task Stop()
     {
-        await _stop.CancelAsync();
         _library?.Input.Close();
-        await Task.WhenAll(_clients);
+        await base.Stop();
         if (_library is null) return;
         if (await _library.Exited.WaitAsync(TimeSpan.FromMinutes(1)) is not 0 and var exitCode)
             throw new ChaosException($"The Dynamo.Client load exited with code {exitCode}.");
@@ -77,29 +68,28 @@ internal sealed class LoadDrivers : IDisposable
 
     /// <summary>Creates a caller-driven client for each node, all with the same name in the history.</summary>
     public LoadClient[] Client(string name) =>
-        [.. Enumerable.Range(0, _fleet.Count).Select(node => new LoadClient(name, Target(node), _state, 0, TimeSpan.Zero))];
+        [.. _fleet.Nodes.Select(node => new LoadClient(name, Target(node), _state, 0, TimeSpan.Zero))];
 
     /// <summary>Reads every key once at every node, when everything has healed.</summary>
     public async Task ReadEverything()
     {
         var keys = History.Select(static l => l.Key).Distinct().ToList();
-        await Task.WhenAll(Enumerable.Range(0, _fleet.Count).Select(async node =>
+        await Task.WhenAll(_fleet.Nodes.Select(async node =>
         {
             var reader = new LoadClient(Testbed.NameOf(node), Target(node), _state, 0, TimeSpan.Zero);
             foreach (var key in keys) await reader.Get(key, atTheEnd: true);
         }));
     }
 
-    public void Dispose()
+    public override void Dispose()
     {
-        _stop.Cancel();
+        base.Dispose();
         _library?.Dispose();
         _history.Dispose();
-        _http.Dispose();
-        _stop.Dispose();
     }
 
-    private HttpTarget Target(int node, int longValues = 0) => new(_http, _fleet.Testbed.Url(node) + _type, node, longValues: longValues);
+    private HttpTarget Target(int node, int longValues = 0) =>
+        new(_fleet.ClientHttp, _fleet.Testbed.Url(node) + _type, node, longValues: longValues);
 
     private void StartLibrary(ulong seed, string program, string run)
     {

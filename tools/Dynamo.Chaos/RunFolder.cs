@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Dynamo.Chaos.Beds;
 
 namespace Dynamo.Chaos;
@@ -9,7 +10,7 @@ internal interface IReport
     bool IsClean { get; }
 
     /// <summary>Serializes the report as JSON.</summary>
-    string ToJson();
+    string ToJson() => JsonSerializer.Serialize<object>(this, ChaosReport.Format);
 
     /// <summary>Formats the report as lines of text.</summary>
     IEnumerable<string> Describe();

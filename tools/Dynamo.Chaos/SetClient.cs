@@ -1,6 +1,7 @@
 using System.Globalization;
+using System.Net;
 using System.Net.Http.Json;
-using System.Text.Json;
+using Dynamo.Testing;
 using Dynamo.Testing.Load;
 
 namespace Dynamo.Chaos;
@@ -34,44 +35,22 @@ internal sealed class SetClient(string name, HttpClient http, string url, int no
     {
         var (id, began) = (state.NextId(), HistoryLine.Now);
         (IReadOnlyList<long> Elements, string Context)? shown = null;
-        var error = await Send(async () =>
+        var reply = await HttpReply.Send(http, HttpMethod.Get, Url(set));
+        if (reply.Status == HttpStatusCode.NotFound) shown = ([], "");
+        else if (reply.IsSuccess && NodeLauncher.JsonOf(reply.Body) is { } json)
         {
-            using var response = await http.GetAsync(Url(set));
-            if ((int)response.StatusCode == 404) shown = ([], "");
-            else if (!response.IsSuccessStatusCode) return await ErrorMessage(response);
-            else
-            {
-                using var json = JsonDocument.Parse(await response.Content.ReadAsStringAsync());
-                var elements = json.RootElement.GetProperty("value").EnumerateArray();
-                shown = ([.. elements.Select(static e => long.Parse(e.GetString()!, CultureInfo.InvariantCulture))], json.RootElement.GetProperty("context").GetString()!);
-            }
+            var elements = json.GetProperty("value").EnumerateArray()
+                .Select(static e => long.Parse(e.GetString()!, CultureInfo.InvariantCulture));
+            shown = ([.. elements], json.GetProperty("context").GetString()!);
+        }
 
-            return null;
-        });
+        var error = shown is null ? reply.Error ?? "The response is not JSON." : null;
         Note(id, LoadKind.Get, set, began, error, atTheEnd: atTheEnd, shown: shown?.Elements);
         return shown;
     }
 
-    private Task<string?> Update(string set, object update) => Send(async () =>
-    {
-        using var response = await http.PostAsJsonAsync(Url(set), update);
-        return response.IsSuccessStatusCode ? null : await ErrorMessage(response);
-    });
-
-    private static async Task<string?> Send(Func<Task<string?>> request)
-    {
-        try
-        {
-            return await request();
-        }
-        catch (Exception fault) when (fault is HttpRequestException or TaskCanceledException or IOException or JsonException)
-        {
-            return fault is TaskCanceledException ? "request timed out" : fault.Message;
-        }
-    }
-
-    private static async Task<string> ErrorMessage(HttpResponseMessage response) =>
-        $"{(int)response.StatusCode} {(await response.Content.ReadAsStringAsync()).Trim()}";
+    private async Task<string?> Update(string set, object update) =>
+        (await HttpReply.Send(http, HttpMethod.Post, Url(set), JsonContent.Create(update))).Error;
 
     private HistoryLine Note(
         long id, LoadKind kind, string set, long began, string? error, long? given = null, string? context = null,

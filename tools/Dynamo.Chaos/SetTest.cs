@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using System.Text.Json;
 using Dynamo.Chaos.Beds;
 using Dynamo.Chaos.Faults;
 using Dynamo.Core;
@@ -21,8 +20,6 @@ internal sealed record SetReport(ulong Seed, string Where, bool WasCut, SetFigur
 {
     /// <remarks>Last-write-wins is the control: if it loses no adds, the clients did not conflict.</remarks>
     public bool IsClean => Siblings is { Lost.Count: 0, Differing: 0 } && LastWriteWins.Lost.Count > 0;
-
-    public string ToJson() => JsonSerializer.Serialize(this, ChaosReport.Format);
 
     public IEnumerable<string> Describe()
     {
@@ -50,7 +47,6 @@ internal sealed class SetTest : IDisposable
     private readonly Fleet _fleet;
     private readonly string _bucket;
     private readonly int _adds;
-    private readonly HttpClient _http;
     private readonly StreamWriter _history;
     private readonly HashSet<int> _acknowledged = [];
     private int _begun, _failedInPartition;
@@ -59,7 +55,6 @@ internal sealed class SetTest : IDisposable
     private SetTest(Fleet fleet, string bucket, int adds, string histories)
     {
         (_fleet, _bucket, _adds) = (fleet, bucket, adds);
-        _http = new HttpClient(fleet.Testbed.HttpHandler()) { Timeout = TimeSpan.FromSeconds(12) };
         _history = new StreamWriter(Path.Combine(histories, $"set-{bucket}.txt"));
     }
 
@@ -67,11 +62,8 @@ internal sealed class SetTest : IDisposable
     public static async Task<SetReport> Run(ChaosOptions options, Testbed bed, string run, int adds, Action<string> log, CancellationToken cancel)
     {
         if (bed.Switch is null) log("Network faults are unavailable: the set test runs without its partition.");
-        using var fleet = new Fleet(bed, options.Nodes, options.NodeProgram, run, options.Histories, diskMegabytes: 256);
-        fleet.Engine = options.Engine;
-        int[] all = [.. Enumerable.Range(0, options.Nodes)];
-        foreach (var node in all) fleet.Start(node);
-        await fleet.WhenConnected(all, cancel);
+        using var fleet = new Fleet(options, bed, run, diskMegabytes: 256);
+        await fleet.StartAll(cancel);
         using var properties = new StringContent("""{"props":{"last_write_wins":true}}""", Encoding.UTF8, "application/json");
         var (status, answer) = await fleet.Put(0, "/buckets/latest/props", properties);
         if (status is not (200 or 204)) throw new ChaosException($"The bucket could not be set up: {status} {answer}");
@@ -83,17 +75,12 @@ internal sealed class SetTest : IDisposable
             await siblings.RunBucket("siblings", options.Seed, log, cancel), await latest.RunBucket("last-write-wins", options.Seed + 1, log, cancel));
     }
 
-    public void Dispose()
-    {
-        _http.Dispose();
-        _history.Dispose();
-    }
+    public void Dispose() => _history.Dispose();
 
     private async Task<SetFigures> RunBucket(string name, ulong seed, Action<string> log, CancellationToken cancel)
     {
         log($"set        {_adds} adds, {name}");
-        int[] all = [.. Enumerable.Range(0, _fleet.Count)];
-        var clients = all.Select(node => Add(node, new Prng(seed + (ulong)node), cancel)).ToList();
+        var clients = _fleet.Nodes.Select(node => Add(node, new Prng(seed + (ulong)node), cancel)).ToList();
         var cut = new CutFault([0, 1], bothWays: true);
         if (_fleet.Testbed.Switch is not null)
         {
@@ -108,16 +95,16 @@ internal sealed class SetTest : IDisposable
         }
 
         await Task.WhenAll(clients);
-        await _fleet.WhenConnected(all, cancel);
+        await _fleet.WhenConnected(cancel);
         await Fleet.Until(async () =>
         {
-            foreach (var node in all)
+            foreach (var node in _fleet.Nodes)
                 if (await _fleet.Get(node, "/admin/node") is not { } status
                     || status.GetProperty("hints").EnumerateObject().Any(static h => h.Value.GetInt64() > 0)) return false;
             return true;
         }, "hints are left", cancel);
         var sets = new List<SortedSet<int>>();
-        foreach (var node in all)
+        foreach (var node in _fleet.Nodes)
             sets.Add((await Read(node, "?r=all")).Set ?? throw new ChaosException($"{Testbed.NameOf(node)} cannot read the set when everything has healed."));
         return new SetFigures(
             name, _adds, _acknowledged.Count, [.. _acknowledged.Where(n => !sets[^1].Contains(n)).Order()], _failedInPartition,
@@ -149,44 +136,26 @@ internal sealed class SetTest : IDisposable
 
     private async Task<(SortedSet<int>? Set, string Context)> Read(int node, string query)
     {
-        using var request = new HttpRequestMessage(HttpMethod.Get, Url(node) + query);
-        request.Headers.Accept.ParseAdd("multipart/mixed, */*;q=0.5");
-        try
+        var reply = await HttpReply.Send(
+            _fleet.ClientHttp, HttpMethod.Get, Url(node) + query, null, ("Accept", "multipart/mixed, */*;q=0.5"));
+        var context = reply.Header("X-Riak-Vclock") ?? "";
+        // Values start with "set," so that multipart headers are not parsed as elements.
+        var elements = reply.Body.Split('\n').Where(static l => l.StartsWith("set,", StringComparison.Ordinal))
+            .SelectMany(static l => l.Trim().Split(',').Skip(1));
+        return (int?)reply.Status switch
         {
-            using var response = await _http.SendAsync(request);
-            var context = response.Headers.TryGetValues("X-Riak-Vclock", out var values) ? values.First() : "";
-            return (int)response.StatusCode switch
-            {
-                404 => ([], context),
-                // Values start with "set," so that multipart headers are not parsed as elements.
-                200 or 300 => ([.. (await response.Content.ReadAsStringAsync()).Split('\n').Where(static l => l.StartsWith("set,", StringComparison.Ordinal))
-                    .SelectMany(static l => l.Trim().Split(',').Skip(1)).Select(static n => int.Parse(n, CultureInfo.InvariantCulture))], context),
-                _ => (null, ""),
-            };
-        }
-        catch (Exception fault) when (fault is HttpRequestException or TaskCanceledException or IOException)
-        {
-            return (null, "");
-        }
+            404 => ([], context),
+            200 or 300 => ([.. elements.Select(static n => int.Parse(n, CultureInfo.InvariantCulture))], context),
+            _ => (null, ""),
+        };
     }
 
     private async Task<bool> Write(int node, SortedSet<int> set, int number, string context)
     {
         set.Add(number);
-        using var request = new HttpRequestMessage(HttpMethod.Put, Url(node) + "?w=1")
-        {
-            Content = new StringContent("set," + string.Join(',', set), Encoding.ASCII, "text/plain"),
-        };
-        if (context.Length > 0) request.Headers.Add("X-Riak-Vclock", context);
-        try
-        {
-            using var response = await _http.SendAsync(request);
-            return response.IsSuccessStatusCode;
-        }
-        catch (Exception fault) when (fault is HttpRequestException or TaskCanceledException or IOException)
-        {
-            return false;
-        }
+        var body = new StringContent("set," + string.Join(',', set), Encoding.ASCII, "text/plain");
+        (string, string)[] headers = context.Length > 0 ? [("X-Riak-Vclock", context)] : [];
+        return (await HttpReply.Send(_fleet.ClientHttp, HttpMethod.Put, Url(node) + "?w=1", body, headers)).IsSuccess;
     }
 
     private string Url(int node) => $"{_fleet.Testbed.Url(node)}/buckets/{_bucket}/keys/{Key}";

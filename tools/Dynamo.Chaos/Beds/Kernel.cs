@@ -7,7 +7,7 @@ namespace Dynamo.Chaos.Beds;
 /// <summary>Linux system calls that .NET does not expose. The signal functions work on any Unix.</summary>
 internal static class Kernel
 {
-    public const int SigTerm = 15, SigKill = 9;
+    public const int SigKill = 9;
 
     // Linux and the BSDs (including macOS) number these signals differently.
     public static readonly int SigStop = OperatingSystem.IsLinux() ? 19 : 17, SigCont = OperatingSystem.IsLinux() ? 18 : 19;

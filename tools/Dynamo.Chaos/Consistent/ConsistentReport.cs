@@ -1,5 +1,3 @@
-using System.Text.Json;
-using System.Text.Json.Serialization;
 using Dynamo.Simulation.Linearizability;
 
 namespace Dynamo.Chaos.Consistent;
@@ -18,17 +16,8 @@ internal sealed record ConsistentReport(
     CounterResult CounterWithoutFaults, CounterResult CounterUnderFaults, IReadOnlyList<string> Violations,
     IReadOnlyList<string> Findings) : IReport
 {
-    /// <summary>The format of an operation in the history file.</summary>
-    public static readonly JsonSerializerOptions HistoryFormat = new()
-    {
-        PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
-        Converters = { new JsonStringEnumConverter(JsonNamingPolicy.SnakeCaseLower) },
-    };
-
     public bool IsClean =>
         CounterWithoutFaults.IsExact && CounterUnderFaults.IsWithinBounds && Violations.Count == 0 && Findings.Count == 0;
-
-    public string ToJson() => JsonSerializer.Serialize(this, ChaosReport.Format);
 
     public IEnumerable<string> Describe() =>
     [

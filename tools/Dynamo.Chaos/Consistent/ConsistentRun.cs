@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Dynamo.Chaos.Beds;
 using Dynamo.Chaos.Faults;
 using Dynamo.Chaos.Watching;
@@ -16,14 +15,12 @@ internal static class ConsistentRun
     public static async Task<ConsistentReport> Run(
         ChaosOptions options, Testbed bed, string run, Action<string> log, CancellationToken cancel)
     {
-        using var fleet = new Fleet(bed, options.Nodes, options.NodeProgram, run, options.Histories, diskMegabytes: 192);
-        fleet.Engine = options.Engine;
+        using var fleet = new Fleet(options, bed, run);
         fleet.Settings = WatchCheck.NodeSettings(options);
         var choices = Fault.Possible(options.Faults, fleet, log);
-        for (var node = 0; node < fleet.Count; node++) fleet.Start(node);
-        await fleet.WhenConnected(cancel);
+        await fleet.StartAll(cancel);
         await fleet.MakeType(RegisterHttp.BucketType, """{"consistent":true}""", cancel, needsActivation: false);
-        using var http = new RegisterHttp(fleet);
+        var http = new RegisterHttp(fleet);
 
         log($"counter    {CounterTest.Clients} clients make {options.Increments} increments without faults");
         var calm = new CounterTest(http, fleet.Count, "counter-calm", options.Increments);
@@ -55,13 +52,8 @@ internal static class ConsistentRun
         List<string> findings = [.. nemesis.Findings, .. await UseEveryKey(http, fleet.Count, cancel)];
         findings.AddRange(await watches.Check(log, cancel));
         var underFaults = await counter.Result(cancel);
-        for (var node = 0; node < fleet.Count; node++)
-            if (await fleet.Terminate(node) is not 0 and var code)
-                findings.Add($"{Testbed.NameOf(node)} ended with exit code {code}.");
-        await File.WriteAllLinesAsync(
-            Path.Combine(options.Histories, "registers.jsonl"),
-            http.History.Select(static operation => JsonSerializer.Serialize(operation, ConsistentReport.HistoryFormat)),
-            cancel);
+        await fleet.TerminateAll(findings);
+        await History.Save(options, "registers.jsonl", http.History, cancel);
         var skew = nemesis.Windows.Any(static window => window.Kind == ClockSkewFault.Name)
             ? 2 * ClockSkewFault.MaxOffset
             : TimeSpan.Zero;

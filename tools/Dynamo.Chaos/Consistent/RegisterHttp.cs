@@ -8,11 +8,10 @@ namespace Dynamo.Chaos.Consistent;
 
 /// <summary>Sends operations on a consistent bucket over HTTP, each exactly once, and records them. Thread-safe.</summary>
 /// <remarks>A value is the id of its put, a space, and a count that only the counter uses.</remarks>
-internal sealed class RegisterHttp(Fleet fleet) : IDisposable
+internal sealed class RegisterHttp(Fleet fleet)
 {
     public const string BucketType = "accounts";
 
-    private readonly HttpClient _http = new(fleet.Testbed.HttpHandler()) { Timeout = TimeSpan.FromSeconds(12) };
     private readonly long _started = Stopwatch.GetTimestamp();
     private readonly List<RegisterOperation> _history = [];
     private readonly SortedSet<string> _unexpected = new(StringComparer.Ordinal);
@@ -36,71 +35,53 @@ internal sealed class RegisterHttp(Fleet fleet) : IDisposable
     public async Task<RegisterResponse> Send(
         int node, RegisterOperation operation, ReadOnlyMemory<byte> context = default, long count = 0)
     {
-        RegisterResponse result;
-        try
-        {
-            using var request = RequestOf(node, operation, context, count);
-            using var response = await _http.SendAsync(request);
-            result = Parse(operation, response, await response.Content.ReadAsStringAsync());
-        }
-        catch (Exception error) when (error is HttpRequestException or TaskCanceledException or IOException)
-        {
-            var wasSent = error is not HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError };
-            result = new(operation with { Outcome = wasSent ? RegisterOutcome.Unknown : RegisterOutcome.NotApplied });
-        }
-
+        var reply = await Request(node, operation, context, count);
+        var result = reply.OutcomeOfFault is { } outcome
+            ? new(operation with { Outcome = outcome })
+            : Parse(operation, reply);
         result = result with { Operation = result.Operation with { Ended = Now } };
         lock (_history) _history.Add(result.Operation);
         return result;
     }
 
-    public void Dispose() => _http.Dispose();
-
-    private HttpRequestMessage RequestOf(int node, RegisterOperation operation, ReadOnlyMemory<byte> context, long count)
+    private Task<HttpReply> Request(int node, RegisterOperation operation, ReadOnlyMemory<byte> context, long count)
     {
         var url = $"{fleet.Testbed.Url(node)}/types/{BucketType}/buckets/registers/keys/{operation.Key}";
-        if (operation.Action == RegisterAction.Get) return new HttpRequestMessage(HttpMethod.Get, url);
+        if (operation.Action == RegisterAction.Get) return HttpReply.Send(fleet.ClientHttp, HttpMethod.Get, url);
         var isPut = operation.Action == RegisterAction.Put;
         // A delete gets an empty body, because HttpClient resends a request without content if its connection closes.
-        var request = new HttpRequestMessage(isPut ? HttpMethod.Put : HttpMethod.Delete, url)
-        {
-            Content = new StringContent(isPut ? $"{operation.Id} {count}" : ""),
-        };
-        var (header, value) = operation.Condition switch
+        var body = new StringContent(isPut ? $"{operation.Id} {count}" : "");
+        var condition = operation.Condition switch
         {
             _ when !context.IsEmpty => ("X-Riak-Vclock", Encoding.ASCII.GetString(context.Span)),
             RegisterCondition.Absent => ("If-None-Match", "*"),
             RegisterCondition.Exists => ("If-Match", "*"),
             _ => ("X-Dynamo-Overwrite", "true"),
         };
-        request.Headers.Add(header, value);
-        if (operation.Ttl > 0) request.Headers.Add("X-Dynamo-Ttl", $"{operation.Ttl / 1_000_000}");
-        return request;
+        (string, string)[] headers =
+            operation.Ttl > 0 ? [condition, ("X-Dynamo-Ttl", $"{operation.Ttl / 1_000_000}")] : [condition];
+        return HttpReply.Send(fleet.ClientHttp, isPut ? HttpMethod.Put : HttpMethod.Delete, url, body, headers);
     }
 
-    private RegisterResponse Parse(RegisterOperation operation, HttpResponseMessage response, string body)
+    private RegisterResponse Parse(RegisterOperation operation, HttpReply reply)
     {
         var isGet = operation.Action == RegisterAction.Get;
-        var context = Encoding.ASCII.GetBytes(Header("X-Riak-Vclock") ?? "");
-        var ok = operation with { Outcome = RegisterOutcome.Ok, Version = Number(Header("X-Dynamo-Version")) };
-        switch (response.StatusCode)
+        var context = Encoding.ASCII.GetBytes(reply.Header("X-Riak-Vclock") ?? "");
+        var ok = operation with { Outcome = RegisterOutcome.Ok, Version = Number(reply.Header("X-Dynamo-Version")) };
+        switch (reply.Status)
         {
-            case HttpStatusCode.OK when isGet && body.Split(' ') is [var value, var count]:
+            case HttpStatusCode.OK when isGet && reply.Body.Split(' ') is [var value, var count]:
                 return new(ok with { Value = Number(value) }, context, Number(count));
             case HttpStatusCode.NotFound when isGet:
             case HttpStatusCode.NoContent when !isGet:
                 return new(ok, context);
             case HttpStatusCode.PreconditionFailed when !isGet:
                 return new(operation with { Outcome = RegisterOutcome.ConditionFailed });
-            case HttpStatusCode.ServiceUnavailable:
-                var isUnknown = Header("X-Dynamo-Outcome") == "unknown";
-                return new(operation with { Outcome = isUnknown ? RegisterOutcome.Unknown : RegisterOutcome.NotApplied });
             default:
-                lock (_unexpected) _unexpected.Add($"{operation.Action} returned {(int)response.StatusCode}: {body.Trim()}");
+                lock (_unexpected)
+                    _unexpected.Add($"{operation.Action} returned {(int?)reply.Status}: {reply.Body.Trim()}");
                 return new(operation with { Outcome = RegisterOutcome.Unknown });
         }
-
-        string? Header(string name) => response.Headers.TryGetValues(name, out var values) ? values.First() : null;
 
         static long Number(string? text) => long.TryParse(text, CultureInfo.InvariantCulture, out var number) ? number : -1;
     }

@@ -30,7 +30,7 @@ internal abstract class Fault
     /// <summary>
     /// The nodes that cannot serve requests during the fault. Requests to them do not count against availability.
     /// </summary>
-    public abstract IReadOnlyList<int> Silenced { get; }
+    public virtual IReadOnlyList<int> Silenced => [];
 
     /// <summary>Nodes that run and are partitioned from the others.</summary>
     public virtual IReadOnlyList<int> Apart => [];
@@ -57,8 +57,12 @@ internal abstract class Fault
     /// <summary>Injects the fault.</summary>
     public abstract Task Begin(Fleet fleet, CancellationToken cancel);
 
-    /// <summary>Heals the fault.</summary>
-    public abstract Task End(Fleet fleet, CancellationToken cancel);
+    /// <summary>Heals the fault. By default, that starts the silenced nodes again.</summary>
+    public virtual Task End(Fleet fleet, CancellationToken cancel)
+    {
+        foreach (var node in Silenced) fleet.Start(node);
+        return Task.CompletedTask;
+    }
 
     /// <summary>Waits, after the nodes have reconnected, until it is safe to inject another fault.</summary>
     public virtual Task Recover(Fleet fleet, CancellationToken cancel) => Task.CompletedTask;

@@ -14,8 +14,6 @@ internal sealed class FullDiskFault(int node) : Fault
 
     public override string Description => $"the disk of {Names([node])} is full{(_storageError.Length == 0 ? "" : $"; it reports: {_storageError}")}";
 
-    public override IReadOnlyList<int> Silenced => [];
-
     public override IReadOnlyList<string> Findings => _findings;
 
     public override async Task Begin(Fleet fleet, CancellationToken cancel)

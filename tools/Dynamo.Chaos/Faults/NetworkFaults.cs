@@ -43,8 +43,6 @@ internal sealed class LinkPauseFault : Fault
 {
     public override string Description => "the link is paused";
 
-    public override IReadOnlyList<int> Silenced => [];
-
     public override Task Begin(Fleet fleet, CancellationToken cancel) => FleetLink.Pause(fleet, isPaused: true, cancel);
 
     public override Task End(Fleet fleet, CancellationToken cancel) => FleetLink.Pause(fleet, isPaused: false, cancel);
@@ -56,8 +54,6 @@ internal sealed class SlowFault(IReadOnlyList<int> nodes, double loss, int delay
     public override string Description => loss > 0
         ? $"{loss:P0} of the packets of {Names(nodes)} lost"
         : $"packets of {Names(nodes)} delayed by {delay} to {delay + jitter} ms";
-
-    public override IReadOnlyList<int> Silenced => [];
 
     public override Task Begin(Fleet fleet, CancellationToken cancel)
     {

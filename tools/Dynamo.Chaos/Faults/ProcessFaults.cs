@@ -11,12 +11,6 @@ internal sealed class KillFault(IReadOnlyList<int> nodes) : Fault
     public override IReadOnlyList<int> Silenced => nodes;
 
     public override Task Begin(Fleet fleet, CancellationToken cancel) => Task.WhenAll(nodes.Select(fleet.Kill));
-
-    public override Task End(Fleet fleet, CancellationToken cancel)
-    {
-        foreach (var node in nodes) fleet.Start(node);
-        return Task.CompletedTask;
-    }
 }
 
 /// <summary>Pauses a node with SIGSTOP: its sockets stay open, but it does not respond.</summary>
@@ -62,12 +56,6 @@ internal sealed class WipeFault(int node) : Fault
         fleet.Disk(node).Wipe();
     }
 
-    public override Task End(Fleet fleet, CancellationToken cancel)
-    {
-        fleet.Start(node);
-        return Task.CompletedTask;
-    }
-
     // Wiping another disk is safe only after this node has been repaired.
     public override async Task Recover(Fleet fleet, CancellationToken cancel)
     {
@@ -93,10 +81,4 @@ internal sealed class RestartFault(int node) : Fault
         _exitCode == 0 ? [] : [$"{Names([node])} received SIGTERM and exited with code {_exitCode}."];
 
     public override async Task Begin(Fleet fleet, CancellationToken cancel) => _exitCode = await fleet.Terminate(node);
-
-    public override Task End(Fleet fleet, CancellationToken cancel)
-    {
-        fleet.Start(node);
-        return Task.CompletedTask;
-    }
 }

@@ -1,5 +1,3 @@
-using System.Text.Json;
-
 namespace Dynamo.Chaos.Journal;
 
 /// <summary>The result of a run of persistent counters.</summary>
@@ -49,8 +47,6 @@ internal sealed record JournalReport(
             Projected = byKind[CounterLineKind.Projected].Count(),
         };
     }
-
-    public string ToJson() => JsonSerializer.Serialize(this, ChaosReport.Format);
 
     public IEnumerable<string> Describe() =>
     [

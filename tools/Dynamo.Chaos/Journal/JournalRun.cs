@@ -30,9 +30,7 @@ internal sealed class JournalRun(ChaosOptions options, Fleet fleet, string run, 
     {
         if (options.ClientProgram is null)
             throw new ChaosException("No client program was specified; start this with ./build.sh chaos.");
-        using var fleet = new Fleet(
-            bed, options.Nodes, options.NodeProgram, run, options.Histories, diskMegabytes: 192);
-        fleet.Engine = options.Engine;
+        using var fleet = new Fleet(options, bed, run);
         var journal = new JournalRun(options, fleet, run, log);
         try
         {
@@ -52,8 +50,7 @@ internal sealed class JournalRun(ChaosOptions options, Fleet fleet, string run, 
     private async Task<JournalReport> Execute(CancellationToken cancel)
     {
         var nemesis = new Nemesis(fleet, Fault.Possible(options.Faults, fleet, log), options.Seed, log);
-        for (var node = 0; node < fleet.Count; node++) fleet.Start(node);
-        await fleet.WhenConnected(cancel);
+        await fleet.StartAll(cancel);
         // The nodes may listen on addresses where a client without a token cannot create the type.
         await fleet.MakeType("journals", """{"consistent":true}""", cancel, needsActivation: false);
         for (var i = 0; i < Applications; i++) _applications[i] = StartWriter(i);
@@ -127,7 +124,7 @@ internal sealed class JournalRun(ChaosOptions options, Fleet fleet, string run, 
     private LaunchedProcess Start(string program, params string[] arguments)
     {
         var bed = fleet.Testbed;
-        var contacts = bed.Contacts(Enumerable.Range(0, fleet.Count));
+        var contacts = bed.Contacts(fleet.Nodes);
         var command = bed.Command(
             null, ["dotnet", options.ClientProgram!, program, $"--run={run}", "--contacts", contacts, .. arguments]);
         _started.Add(new LaunchedProcess(command, _output.Enqueue));

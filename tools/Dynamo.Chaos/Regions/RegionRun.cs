@@ -2,7 +2,6 @@ using System.Text.Json;
 using Amazon.DynamoDBv2;
 using Amazon.DynamoDBv2.Model;
 using Dynamo.Chaos.Beds;
-using Dynamo.Chaos.Consistent;
 using Dynamo.Chaos.Faults;
 using Dynamo.Chaos.Tables;
 using Prng = Dynamo.Core.Prng;
@@ -18,13 +17,9 @@ internal sealed class RegionRun(Fleet fleet, SdkConnections sdk, CancellationTok
     public static async Task<RegionReport> Run(
         ChaosOptions options, Testbed bed, string run, Action<string> log, CancellationToken cancel)
     {
-        using var fleet = new Fleet(
-            bed, options.Nodes + options.LinkedNodes, options.NodeProgram, run, options.Histories, diskMegabytes: 192,
-            options.LinkedNodes);
-        fleet.Engine = options.Engine;
+        using var fleet = new Fleet(options, bed, run);
         fleet.ServesDynamoDb = fleet.HasRegions = true;
-        for (var node = 0; node < fleet.Count; node++) fleet.Start(node);
-        await fleet.WhenConnected(cancel);
+        await fleet.StartAll(cancel);
         using var sdk = new SdkConnections(bed, fleet.Count);
         return await new RegionRun(fleet, sdk, cancel).Run(options, log);
     }
@@ -120,7 +115,7 @@ internal sealed record RegionReport(ulong Seed, string[] Faults, int Acknowledge
 {
     public bool IsClean => Findings.Length == 0 && Acknowledged > 0;
 
-    public string ToJson() => JsonSerializer.Serialize(this, ConsistentReport.HistoryFormat);
+    public string ToJson() => JsonSerializer.Serialize(this, History.Format);
 
     public IEnumerable<string> Describe() =>
     [

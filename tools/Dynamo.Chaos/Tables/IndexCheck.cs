@@ -54,15 +54,7 @@ internal sealed class IndexCheck(SdkConnections sdk, string tableName, int[] nod
             ConsistentRead = index is null,
             Limit = PageItems,
         };
-        List<SdkItem> items = [];
-        do
-        {
-            var page = await client.ScanAsync(request);
-            items.AddRange(page.Items);
-            request.ExclusiveStartKey = page.LastEvaluatedKey;
-        }
-        while (request.ExclusiveStartKey is not null);
-        return items;
+        return await client.Paginators.Scan(request).Responses.SelectMany(static page => page.Items).ToListAsync();
     }
 
     private async Task<List<SdkItem>> Query(
@@ -80,13 +72,7 @@ internal sealed class IndexCheck(SdkConnections sdk, string tableName, int[] nod
                 ConsistentRead = isConsistent,
                 Limit = PageItems,
             };
-            do
-            {
-                var page = await client.QueryAsync(request);
-                items.AddRange(page.Items);
-                request.ExclusiveStartKey = page.LastEvaluatedKey;
-            }
-            while (request.ExclusiveStartKey is not null);
+            await foreach (var page in client.Paginators.Query(request).Responses) items.AddRange(page.Items);
         }
 
         return items;

@@ -1,8 +1,6 @@
-using System.Text.Json;
 using Amazon.DynamoDBv2;
 using Amazon.DynamoDBv2.Model;
 using Dynamo.Chaos.Checkers;
-using Dynamo.Chaos.Consistent;
 using Dynamo.Chaos.Transactions;
 using Dynamo.Core;
 using Dynamo.Simulation.Linearizability;
@@ -52,10 +50,7 @@ internal sealed class TableBank : Bank
     {
         await _items.UseEveryItem(cancel);
         var hotItem = await _hotItem.Finish(log, cancel);
-        await File.WriteAllLinesAsync(
-            Path.Combine(options.Histories, "registers.jsonl"),
-            _items.History.Select(static item => JsonSerializer.Serialize(item, ConsistentReport.HistoryFormat)),
-            cancel);
+        await Chaos.History.Save(options, "registers.jsonl", _items.History, cancel);
         log("items      " + string.Join(", ", _items.History.CountBy(static operation => operation.Outcome)
             .Select(static count => $"{count.Value} {count.Key}")));
         await Fleet.Until(
@@ -71,7 +66,11 @@ internal sealed class TableBank : Bank
         ];
     }
 
-    public override void Dispose() => _sdk.Dispose();
+    public override void Dispose()
+    {
+        _sdk.Dispose();
+        base.Dispose();
+    }
 
     protected override async Task<(MapOperation Read, string[] Contexts)> SendRead(int node, MapOperation read)
     {

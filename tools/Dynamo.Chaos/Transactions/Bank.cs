@@ -75,7 +75,9 @@ internal abstract class Bank : IDisposable
         return Record(result).Outcome;
     }
 
-    public abstract void Dispose();
+    public virtual void Dispose()
+    {
+    }
 
     /// <summary>Sends a read, and returns it with its outcome and values, and any contexts.</summary>
     protected abstract Task<(MapOperation Read, string[] Contexts)> SendRead(int node, MapOperation read);

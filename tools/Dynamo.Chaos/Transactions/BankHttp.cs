@@ -15,15 +15,12 @@ internal sealed class BankHttp(Fleet fleet) : Bank
 {
     private const string Bucket = "bank";
 
-    private readonly HttpClient _http = new(fleet.Testbed.HttpHandler()) { Timeout = TimeSpan.FromSeconds(12) };
     private readonly SortedSet<string> _unexpected = new(StringComparer.Ordinal);
 
     public override IEnumerable<string> UnexpectedResponses => _unexpected;
 
     public override Task Create(CancellationToken cancel) =>
         fleet.MakeType(RegisterHttp.BucketType, """{"consistent":true}""", cancel, needsActivation: false);
-
-    public override void Dispose() => _http.Dispose();
 
     protected override async Task<(MapOperation Read, string[] Contexts)> SendRead(int node, MapOperation read)
     {
@@ -77,30 +74,14 @@ internal sealed class BankHttp(Fleet fleet) : Bank
 
     private async Task<(RegisterOutcome Outcome, JsonElement Body)> Post(int node, string endpoint, JsonObject body)
     {
-        try
-        {
-            using var content = new StringContent(body.ToJsonString(), Encoding.UTF8, "application/json");
-            var url = new Uri($"{fleet.Testbed.Url(node)}/types/{RegisterHttp.BucketType}/{endpoint}");
-            using var response = await _http.PostAsync(url, content);
-            var text = await response.Content.ReadAsStringAsync();
-            switch (response.StatusCode)
-            {
-                case HttpStatusCode.OK:
-                    return (RegisterOutcome.Ok, JsonElement.Parse(text));
-                case HttpStatusCode.Conflict or HttpStatusCode.PreconditionFailed:
-                    return (RegisterOutcome.ConditionFailed, JsonElement.Parse(text));
-                case HttpStatusCode.ServiceUnavailable:
-                    var isUnknown = response.Headers.TryGetValues("X-Dynamo-Outcome", out var values) && values.Contains("unknown");
-                    return (isUnknown ? RegisterOutcome.Unknown : RegisterOutcome.NotApplied, default);
-                default:
-                    lock (_unexpected) _unexpected.Add($"POST {endpoint} returned {(int)response.StatusCode}: {text.Trim()}");
-                    return (RegisterOutcome.Unknown, default);
-            }
-        }
-        catch (Exception error) when (error is HttpRequestException or TaskCanceledException or IOException)
-        {
-            var wasSent = error is not HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError };
-            return (wasSent ? RegisterOutcome.Unknown : RegisterOutcome.NotApplied, default);
-        }
+        var content = new StringContent(body.ToJsonString(), Encoding.UTF8, "application/json");
+        var url = $"{fleet.Testbed.Url(node)}/types/{RegisterHttp.BucketType}/{endpoint}";
+        var reply = await HttpReply.Send(fleet.ClientHttp, HttpMethod.Post, url, content);
+        if (reply.OutcomeOfFault is { } outcome) return (outcome, default);
+        if (reply.Status == HttpStatusCode.OK) return (RegisterOutcome.Ok, JsonElement.Parse(reply.Body));
+        if (reply.Status is HttpStatusCode.Conflict or HttpStatusCode.PreconditionFailed)
+            return (RegisterOutcome.ConditionFailed, JsonElement.Parse(reply.Body));
+        lock (_unexpected) _unexpected.Add($"POST {endpoint} returned {(int?)reply.Status}: {reply.Body.Trim()}");
+        return (RegisterOutcome.Unknown, default);
     }
 }

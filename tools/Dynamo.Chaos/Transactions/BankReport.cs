@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Dynamo.Simulation.Linearizability;
 using Dynamo.Simulation.Serializability;
 
@@ -38,8 +37,6 @@ internal sealed record BankReport(
         ];
         return new BankReport(0, "", [], commits, audits.Count, successful, recoveries, [.. findings.OfType<string>()]);
     }
-
-    public string ToJson() => JsonSerializer.Serialize(this, ChaosReport.Format);
 
     public IEnumerable<string> Describe() =>
     [

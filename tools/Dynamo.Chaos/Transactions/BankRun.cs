@@ -1,6 +1,4 @@
-using System.Text.Json;
 using Dynamo.Chaos.Beds;
-using Dynamo.Chaos.Consistent;
 using Dynamo.Chaos.Faults;
 using Dynamo.Chaos.Tables;
 using Dynamo.Core;
@@ -17,14 +15,12 @@ internal static class BankRun
     public static async Task<BankReport> Run(
         ChaosOptions options, Testbed bed, string run, Action<string> log, CancellationToken cancel)
     {
-        using var fleet = new Fleet(bed, options.Nodes, options.NodeProgram, run, options.Histories, diskMegabytes: 192);
-        fleet.Engine = options.Engine;
+        using var fleet = new Fleet(options, bed, run);
         fleet.ServesDynamoDb = options.DynamoDb;
         var heals = options is { DynamoDb: true, Nodes: > HealFault.Survivors, Minutes: >= HealFault.MinMinutes };
         if (heals) fleet.Settings = [HealFault.Setting];
         var choices = Fault.Possible(options.Faults, fleet, log);
-        for (var node = 0; node < fleet.Count; node++) fleet.Start(node);
-        await fleet.WhenConnected(cancel);
+        await fleet.StartAll(cancel);
         using Bank bank = options.DynamoDb ? new TableBank(fleet) : new BankHttp(fleet);
         await bank.Create(cancel);
         await UseEveryAccount(bank, fleet.Count, new Prng(options.Seed), cancel);
@@ -70,13 +66,8 @@ internal static class BankRun
             findings.Add(timeout.Message);
         }
 
-        for (var node = 0; node < fleet.Count; node++)
-            if (await fleet.Terminate(node) is not 0 and var code)
-                findings.Add($"{Testbed.NameOf(node)} ended with exit code {code}.");
-        await File.WriteAllLinesAsync(
-            Path.Combine(options.Histories, "transactions.jsonl"),
-            bank.History.Select(static operation => JsonSerializer.Serialize(operation, ConsistentReport.HistoryFormat)),
-            cancel);
+        await fleet.TerminateAll(findings);
+        await History.Save(options, "transactions.jsonl", bank.History, cancel);
         var report = BankReport.Of(bank.History, Bank.Accounts, kills);
         return report with
         {

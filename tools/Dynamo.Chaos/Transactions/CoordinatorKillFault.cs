@@ -12,8 +12,6 @@ internal sealed class CoordinatorKillFault(Bank bank, int node, ICollection<Coor
 {
     public const string Name = "kill-coordinator";
 
-    private readonly KillFault _kill = new([node]);
-
     public override string Description => $"kill -9 of {Names([node])} during a commit";
 
     public override IReadOnlyList<int> Silenced => [node];
@@ -34,11 +32,9 @@ internal sealed class CoordinatorKillFault(Bank bank, int node, ICollection<Coor
             },
             $"no commit has been in flight at {Names([node])}", cancel);
         var at = bank.Now;
-        await _kill.Begin(fleet, cancel);
+        await fleet.Kill(node);
         kills.Add(new CoordinatorKill(at));
     }
-
-    public override Task End(Fleet fleet, CancellationToken cancel) => _kill.End(fleet, cancel);
 }
 
 /// <summary>The moment at which a coordinator was killed.</summary>

@@ -92,28 +92,13 @@ internal sealed class WatchedBucket(IReadOnlyList<string> urls, HttpMessageHandl
     private async Task<List<(string, string)>> ReplacementHeaders(int node, string key)
     {
         if (consistentType is not null) return [("X-Dynamo-Overwrite", "true")];
-        return await Send(HttpMethod.Get, node, $"/keys/{key}") is { Context: { } context }
-            ? [("X-Riak-Vclock", context)]
-            : [];
+        var read = await Send(HttpMethod.Get, node, $"/keys/{key}");
+        return read.Header("X-Riak-Vclock") is { } context ? [("X-Riak-Vclock", context)] : [];
     }
 
-    private async Task<Response?> Send(
-        HttpMethod method, int node, string path, HttpContent? body = null, List<(string, string)>? headers = null)
-    {
-        using var request = new HttpRequestMessage(method, urls[node] + Path + path) { Content = body };
-        request.Headers.Accept.ParseAdd("multipart/mixed, */*;q=0.5");
-        foreach (var (name, value) in headers ?? []) request.Headers.Add(name, value);
-        try
-        {
-            using var response = await _http.SendAsync(request);
-            var context = response.Headers.TryGetValues("X-Riak-Vclock", out var values) ? values.First() : null;
-            return new Response(response.StatusCode, await response.Content.ReadAsStringAsync(), context);
-        }
-        catch (Exception error) when (error is HttpRequestException or TaskCanceledException or IOException)
-        {
-            return null;
-        }
-    }
-
-    private sealed record Response(HttpStatusCode Status, string Body, string? Context);
+    private Task<HttpReply> Send(
+        HttpMethod method, int node, string path, HttpContent? body = null, List<(string, string)>? headers = null) =>
+        HttpReply.Send(
+            _http, method, urls[node] + Path + path, body,
+            [("Accept", "multipart/mixed, */*;q=0.5"), .. headers ?? []]);
 }

@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using Dynamo.Bench.Figures;
-using Dynamo.Bench.Loads;
 using Dynamo.Bench.Processes;
 
 namespace Dynamo.Bench.Scenarios.Large;
