@@ -57,7 +57,8 @@ internal sealed class Session(Terminal terminal)
     public static Uri Address(ArgumentResult result) => Parse(Files.Trim(result.Tokens[0].Value), result);
 
     /// <summary>Sets a command's action, which receives a client for the node at <c>--url</c>.</summary>
-    public void Bind(Command command, Func<ParseResult, NodeClient, CancellationToken, Task<int>> action)
+    /// <returns>The command.</returns>
+    public T Bind<T>(T command, Func<ParseResult, NodeClient, CancellationToken, Task<int>> action) where T : Command
     {
         if (command.Arguments.Any(static argument => argument.Name == KeyArguments.BucketName)) command.Options.Add(BucketType);
         command.SetAction(async (parse, cancel) =>
@@ -68,6 +69,7 @@ internal sealed class Session(Terminal terminal)
             };
             return await action(parse, node, cancel);
         });
+        return command;
     }
 
     private static NodeUrl Parse(string text, ArgumentResult result)

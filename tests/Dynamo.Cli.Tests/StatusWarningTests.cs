@@ -94,7 +94,7 @@ public sealed class StatusWarningTests : IDisposable
         var status = await ToolRun.Of("status", "--url", $"{url}", "--insecure");
         var findings = await ClusterChecks.Run(url, access, CancellationToken.None);
         using var client = new NodeClient(url, access);
-        using var metrics = await client.SendUnchecked(HttpMethod.Get, "/metrics", "", CancellationToken.None);
+        using var metrics = await client.SendUnchecked(HttpMethod.Get, "/metrics", CancellationToken.None);
 
         Assert.Contains(
             $"dynamo_certificate_expiry_timestamp_seconds{{listener=\"http\"}} {expiry}\n",

@@ -54,7 +54,7 @@ internal sealed class BackupDownloader(string folder, long? rate, bool force, st
     {
         if (!IsDirectoryName(name))
             throw new CommandFailure(ExitCode.Failure, $"'{name}' cannot be used as a directory name.");
-        using (var probe = await node.SendUnchecked(HttpMethod.Head, Path, "", cancel))
+        using (var probe = await node.SendUnchecked(HttpMethod.Head, Path, cancel))
             if (probe.StatusCode == HttpStatusCode.NotFound)
                 throw new CommandFailure(ExitCode.Failure, "The node runs an older release that cannot send backups over HTTP. "
                     + $"Upgrade it, or write the backup on its host: 'dynamo backup {name} --to DIRECTORY'.");

@@ -90,7 +90,7 @@ internal static class BackupCommand
             if (result.GetValue(maxPause) is { } ms && (ms < 1 || ms > ConsensusHold.MaxLimit.TotalMilliseconds))
                 result.AddError($"--max-pause must be 1 to {ConsensusHold.MaxLimit.TotalMilliseconds} milliseconds.");
         });
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var cluster = await node.Json<ClusterResponse>("/admin/cluster", cancel);
             if (parse.GetValue(all))
@@ -129,7 +129,6 @@ internal static class BackupCommand
             if (backup?.Error is { } error) session.Terminal.Error.WriteLine(error);
             return backup?.Error is null ? ExitCode.Success : ExitCode.Failure;
         });
-        return command;
     }
 
     private static async Task<int> BackUpAll(

@@ -35,8 +35,15 @@ internal static class BenchCommand
         for local nodes. DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS=1 reduces the benchmark's own CPU usage.
         """;
 
-    private static readonly Option<string> Target = CreateTarget();
-    private static readonly Option<string> Protocol = CreateProtocol();
+    private static readonly Option<string> Target = WithDefault(
+        "--target", "The system under test: nodes over HTTP, in-process nodes, or nodes through Dynamo.Client.", "http")
+        .AcceptOnlyFromAmong("http", "embedded", "client");
+
+    private static readonly Option<string> Protocol = WithDefault(
+        "--protocol",
+        "With --target http: http, or pb for Riak's Protocol Buffers API on the ports that 'dynamo up' assigns.",
+        "http").AcceptOnlyFromAmong("http", "pb");
+
     private static readonly Option<string?> Contacts = new("--contacts")
     {
         Description = "With --target client: comma-separated Akka.Remote addresses (host:port) of some nodes.",
@@ -98,28 +105,6 @@ internal static class BenchCommand
         };
         command.SetAction((parse, cancel) => Run(session, parse, cancel));
         return command;
-    }
-
-    private static Option<string> CreateTarget()
-    {
-        var target = new Option<string>("--target")
-        {
-            Description = "The system under test: nodes over HTTP, in-process nodes, or nodes through Dynamo.Client.",
-            DefaultValueFactory = static _ => "http",
-        };
-        target.AcceptOnlyFromAmong("http", "embedded", "client");
-        return target;
-    }
-
-    private static Option<string> CreateProtocol()
-    {
-        var protocol = new Option<string>("--protocol")
-        {
-            Description = "With --target http: http, or pb for Riak's Protocol Buffers API on the ports that 'dynamo up' assigns.",
-            DefaultValueFactory = static _ => "http",
-        };
-        protocol.AcceptOnlyFromAmong("http", "pb");
-        return protocol;
     }
 
     private static Option<T> WithDefault<T>(string name, string description, T defaultValue, params string[] aliases) =>

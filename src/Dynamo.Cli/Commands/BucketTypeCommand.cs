@@ -88,7 +88,7 @@ internal static class BucketTypeCommand
         };
         var command = new DocumentedCommand(verb, summary, Details) { type, properties };
         if (verb == "create") command.Add(ifNotExists);
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var props = parse.GetValue(properties) switch
             {
@@ -101,19 +101,17 @@ internal static class BucketTypeCommand
             else await Send(session, parse, node, verb, body, done, cancel);
             return ExitCode.Success;
         });
-        return command;
     }
 
     private static DocumentedCommand Activate(Session session)
     {
         var type = Type();
         var command = new DocumentedCommand("activate", "Activate a bucket type. This cannot be undone.", Details) { type };
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             await Send(session, parse, node, "activate", new JsonObject { ["type"] = parse.GetValue(type) }, " has been activated", cancel);
             return ExitCode.Success;
         });
-        return command;
     }
 
     private static DocumentedCommand AcceptLoss(Session session)
@@ -123,7 +121,7 @@ internal static class BucketTypeCommand
         var tables = new Option<bool>("--tables") { Description = "Reopen the tables of the DynamoDB API." };
         var confirm = new Option<bool>("--confirm") { Description = "Confirm that acknowledged writes may be lost." };
         var command = new DocumentedCommand("accept-loss", summary, AcceptLossDetails) { type, tables, confirm };
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             if (parse.GetValue(tables) == parse.GetValue(type) is not null)
                 throw new CommandFailure(ExitCode.Usage, "Specify either TYPE or --tables.");
@@ -149,14 +147,13 @@ internal static class BucketTypeCommand
             await Report(session, parse, body, done);
             return ExitCode.Success;
         });
-        return command;
     }
 
     // Returns the number of partitions that were still merging at the node's timeout, or null once all serve.
     private static async Task<string?> PartitionsLeft(
         Session session, NodeClient node, string verb, JsonObject body, CancellationToken cancel)
     {
-        using var response = await node.PostUnchecked($"{Types}/{verb}", body, cancel);
+        using var response = await node.SendUnchecked(HttpMethod.Post, $"{Types}/{verb}", cancel, body);
         if (response.Header(TypeEndpoints.MergingHeader) is { } left) return left;
         if (response.Header(TypeEndpoints.RecoveredHeader) is { } tables)
         {
@@ -171,7 +168,7 @@ internal static class BucketTypeCommand
     private static Command List(Session session)
     {
         var command = new Command("list", "List the bucket types and whether they are active.");
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var response = await node.Json(Types, cancel);
             if (session.WantsJson(parse)) session.Terminal.Json(response);
@@ -180,14 +177,13 @@ internal static class BucketTypeCommand
                     await session.Terminal.Text.WriteLineAsync($"{type!["name"]} ({ActivationStatus(type)})");
             return ExitCode.Success;
         });
-        return command;
     }
 
     private static Command Status(Session session)
     {
         var type = Type();
         var command = new Command("status", "Show a bucket type's properties.") { type };
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var name = parse.GetValue(type)!;
             var found = (await node.Json(Types, cancel))["types"]!.AsArray().FirstOrDefault(t => (string?)t!["name"] == name)
@@ -202,7 +198,6 @@ internal static class BucketTypeCommand
             PropsCommand.Show(session, found["props"]);
             return ExitCode.Success;
         });
-        return command;
     }
 
     private static Argument<string> Type() => new("TYPE") { Description = "The type, 1 to 64 bytes." };

@@ -9,7 +9,7 @@ internal static class BucketsCommand
         var command = new DocumentedCommand(
             "buckets", "List the buckets that have keys.", "Listing scans every partition, so avoid it in regular request paths.") { session.BucketType };
         var listing = new Listing(session, command);
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var pages = node.Stream($"{node.BucketsPath}?buckets=stream", cancel);
             var buckets = await listing.Print(parse, pages, page => page.Buckets);
@@ -17,6 +17,5 @@ internal static class BucketsCommand
             if ((buckets?.Count ?? listing.Lines) == 0) await TableHint.ForCluster(session.Terminal, node, cancel);
             return ExitCode.Success;
         });
-        return command;
     }
 }

@@ -79,10 +79,6 @@ internal static class CertificatesCommand
         {
             return DevelopmentCertificates.Create(options, Time.GetUtcNow());
         }
-        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
-        {
-            throw new CommandFailure(ExitCode.Failure, fault.Message);
-        }
         catch (CryptographicException fault)
         {
             throw new CommandFailure(ExitCode.Failure, $"The CA in {options.Folder} cannot be used: {fault.Message}");

@@ -83,14 +83,13 @@ internal static class ClusterStatusCommand
     public static Command Create(Session session)
     {
         var command = new DocumentedCommand("status", Summary, Details);
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var document = await node.Json(ClusterCommand.Path, cancel);
             if (session.WantsJson(parse)) session.Terminal.Json(document);
             else await Show(session.Terminal, node, session.Access(parse), document, cancel);
             return ExitCode.Success;
         });
-        return command;
     }
 
     /// <summary>Returns the membership in a response.</summary>
@@ -156,7 +155,7 @@ internal static class ClusterPlanCommand
     public static Command Create(Session session)
     {
         var command = new DocumentedCommand("plan", Summary, Details);
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             const string path = ClusterCommand.Path + "/plan";
             var document = await node.Json(path, cancel);
@@ -164,7 +163,6 @@ internal static class ClusterPlanCommand
             else PlanOutput.Show(session.Terminal, node.Deserialize<PlanDocument>(document, path), session.CommandPrefix(parse));
             return ExitCode.Success;
         });
-        return command;
     }
 }
 
@@ -190,7 +188,7 @@ internal static class ClusterCommitCommand
         var basedOn = new Option<string>("--based-on", "--plan-id") { Description = "Commit only if the plan still has this id.", HelpName = "ID" };
         var wait = new Option<bool>("--wait") { Description = "Wait until every node uses only the new ring." };
         var command = new DocumentedCommand("commit", Summary, Details) { basedOn, wait };
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             const string path = ClusterCommand.Path + "/commit";
             var planId = parse.GetValue(basedOn);
@@ -205,7 +203,6 @@ internal static class ClusterCommitCommand
             foreach (var problem in problems) terminal.Error.WriteLine(problem.ToString());
             return problems.Count == 0 ? ExitCode.Success : ExitCode.Failure;
         });
-        return command;
     }
 }
 

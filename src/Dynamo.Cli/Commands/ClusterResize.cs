@@ -32,9 +32,8 @@ internal sealed class ClusterResize(Session session, ParseResult parse, NodeClie
               dynamo cluster grow node4 node5
               dynamo cluster grow node4=room-a node5=room-b
             """) { nodes };
-        session.Bind(command, (parse, node, cancel) =>
+        return session.Bind(command, (parse, node, cancel) =>
             new ClusterResize(session, parse, node, cancel).Join(parse.GetValue(nodes)!));
-        return command;
     }
 
     public static Command Shrink(Session session)
@@ -53,9 +52,8 @@ internal sealed class ClusterResize(Session session, ParseResult parse, NodeClie
             Examples:
               dynamo cluster shrink --keep node1 node2 node3
             """) { keep };
-        session.Bind(command, (parse, node, cancel) =>
+        return session.Bind(command, (parse, node, cancel) =>
             new ClusterResize(session, parse, node, cancel).Keep(parse.GetValue(keep)!));
-        return command;
     }
 
     private static void CheckNames(IEnumerable<string> names)
@@ -98,7 +96,7 @@ internal sealed class ClusterResize(Session session, ParseResult parse, NodeClie
     private async Task<MembershipDocument> Read(string[]? keep = null)
     {
         // A node that is starting with an empty disk knows only the initial members.
-        using var ready = await node.SendUnchecked(HttpMethod.Get, "/health/ready", "", cancel);
+        using var ready = await node.SendUnchecked(HttpMethod.Get, "/health/ready", cancel);
         await ready.EnsureSuccess(cancel);
         var cluster = await node.Json<ClusterResponse>(ClusterCommand.Path, cancel);
         if (keep?.Contains(cluster.Self) == false)

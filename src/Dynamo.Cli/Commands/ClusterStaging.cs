@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using Dynamo.Cli.Http;
 using Dynamo.Http;
 
 namespace Dynamo.Cli.Commands;
@@ -124,20 +123,19 @@ internal static class ClusterStaging
     public static Command Clear(Session session)
     {
         var command = new Command("clear", "Discard the changes staged on the node.");
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var response = await node.Json(HttpMethod.Post, $"{ClusterCommand.Path}/clear", null, cancel);
             if (session.WantsJson(parse)) session.Terminal.Json(response);
             else session.Terminal.Text.WriteLine("The staged changes were discarded.");
             return ExitCode.Success;
         });
-        return command;
     }
 
     private static Command Bind(
         Session session, Command command, string kind, Option<string> by, Func<ParseResult, JsonObject> body)
     {
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var path = $"{ClusterCommand.Path}/{kind}";
             var change = body(parse);
@@ -147,7 +145,6 @@ internal static class ClusterStaging
             else Show(session.Terminal, node.Deserialize<StagedDocument>(response, path).Staged, session.CommandPrefix(parse));
             return ExitCode.Success;
         });
-        return command;
     }
 
     private static void Show(Terminal terminal, IReadOnlyList<ChangeDocument> staged, string commandPrefix)

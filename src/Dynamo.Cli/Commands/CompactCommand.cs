@@ -26,25 +26,18 @@ internal static class CompactCommand
 
     public static Command Create(Session session)
     {
-        var data = new Option<DirectoryInfo>("--data", "--data-dir") { Description = "The node's data directory.", Required = true, HelpName = "DIRECTORY" };
+        var data = EncryptionCommands.DataOption();
         var keyFile = EncryptionCommands.KeyFileOption();
         var command = new DocumentedCommand("compact", Summary, Details, contactsNodes: false) { data, keyFile };
-        command.SetAction((parse, _) =>
+        command.SetAction(parse =>
         {
-            try
-            {
-                var folder = parse.GetValue(data)!.FullName;
-                var (before, after) =
-                    StoreOwner.Preserving(folder, () => CompactedStore.Write(folder, parse.KeyFile(keyFile)));
-                var name = File.Exists(EncryptedFiles.In(folder).Encrypted) ? EncryptedFiles.StoreName : SqliteEngine.FileName;
-                if (session.WantsJson(parse)) session.Terminal.Json(new { Folder = folder, BytesBefore = before, BytesAfter = after });
-                else session.Terminal.Text.WriteLine($"{name} is now {after / 1048576.0:0.0} MiB; it was {before / 1048576.0:0.0} MiB.");
-                return Task.FromResult(ExitCode.Success);
-            }
-            catch (StorageOpenException fault)
-            {
-                throw new CommandFailure(ExitCode.Failure, fault.Message);
-            }
+            var folder = parse.GetValue(data)!.FullName;
+            var (before, after) =
+                StoreOwner.Preserving(folder, () => CompactedStore.Write(folder, parse.KeyFile(keyFile)));
+            var name = File.Exists(EncryptedFiles.In(folder).Encrypted) ? EncryptedFiles.StoreName : SqliteEngine.FileName;
+            if (session.WantsJson(parse)) session.Terminal.Json(new { Folder = folder, BytesBefore = before, BytesAfter = after });
+            else session.Terminal.Text.WriteLine($"{name} is now {after / 1048576.0:0.0} MiB; it was {before / 1048576.0:0.0} MiB.");
+            return ExitCode.Success;
         });
         return command;
     }

@@ -340,7 +340,7 @@ internal sealed class CopyCommand
     {
         var path = options.IsDryRun || options.IsOwnBackup
             ? CopyNotes.Temporary : Files.Trim(parse.GetValue(_notes)!);
-        using var notes = OpenNotes(path, parse.KeyFile(_keyFile));
+        using var notes = new CopyNotes(path, parse.KeyFile(_keyFile));
         DiscardVerifications();
         try
         {
@@ -388,18 +388,6 @@ internal sealed class CopyCommand
         if (source is BackupSource backups) return target.Stores.SharesStoreWith(backups.Stores.Known) != false;
         return target.Stores.SharesStoreWith(((DynamoSource)source).Stores.Known) == false ? false : throw new CommandFailure(
             ExitCode.Usage, $"Both addresses belong to the cluster {target.Address}: there is nothing to copy.");
-    }
-
-    private static CopyNotes OpenNotes(string path, string? keyFile)
-    {
-        try
-        {
-            return new CopyNotes(path, keyFile);
-        }
-        catch (StorageOpenException fault)
-        {
-            throw new CommandFailure(ExitCode.Failure, fault.Message);
-        }
     }
 
     private static Option<T> Valued<T>(string name, string helpName, string description) =>

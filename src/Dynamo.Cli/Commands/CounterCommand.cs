@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using Dynamo.Core;
 
 namespace Dynamo.Cli.Commands;
 
@@ -30,7 +29,7 @@ internal static class CounterCommand
         };
         var command = new DocumentedCommand("counter", Summary, Details) { bucket, key, add };
         var options = RequestOptions.ForCounter(command);
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var (b, k) = (parse.GetValue(bucket)!, parse.GetValue(key)!);
             var value = parse.GetValue(add) is { } delta
@@ -40,6 +39,5 @@ internal static class CounterCommand
             else if (value is not null) session.Terminal.Text.WriteLine(value.Value.ToString(CultureInfo.InvariantCulture));
             return value is not null ? ExitCode.Success : throw new CommandFailure(ExitCode.Failure, $"{b}/{k} is not found.");
         });
-        return command;
     }
 }

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Dynamo.Cli.Http;
-using Dynamo.Core;
 
 namespace Dynamo.Cli.Commands;
 
@@ -17,7 +16,7 @@ internal static class DataCommands
         var command = new DocumentedCommand("get", summary, details) { bucket, key, contextFile };
         var options = RequestOptions.ForGet(command);
         var listing = new Listing(session, command);
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var (b, k) = (parse.GetValue(bucket)!, parse.GetValue(key)!);
             var found = await node.Data(b, k, options.Query(parse, $"type={kind}"), cancel) ?? throw NotFound(b, k);
@@ -27,7 +26,6 @@ internal static class DataCommands
                 foreach (var line in lines(found["value"])) listing.Write(parse, line);
             return ExitCode.Success;
         });
-        return command;
     }
 
     /// <summary>Creates <c>dynamo set delete</c> or <c>dynamo map delete</c>.</summary>
@@ -38,7 +36,7 @@ internal static class DataCommands
         context.Description = "The context from a get. Later updates are preserved.";
         var command = new DocumentedCommand("delete", $"Delete a {kind} and its contents.", details) { bucket, key, context, contextFile };
         var options = RequestOptions.ForDelete(command);
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var (b, k) = (parse.GetValue(bucket)!, parse.GetValue(key)!);
             var given = KeyArguments.ReadContext(parse, context, contextFile);
@@ -46,7 +44,6 @@ internal static class DataCommands
             if (session.WantsJson(parse)) session.Terminal.Json(new { Bucket = b, Key = k, Deleted = deleted });
             return deleted ? ExitCode.Success : throw NotFound(b, k);
         });
-        return command;
     }
 
     /// <summary>Creates an argument that takes one or more values.</summary>

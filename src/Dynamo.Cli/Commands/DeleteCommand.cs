@@ -43,7 +43,7 @@ internal static class DeleteCommand
         });
         var conditions = new WriteConditions(command, canCreate: false, context, contextFile);
         var options = RequestOptions.ForDelete(command);
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var (b, k) = (parse.GetValue(bucket)!, parse.GetValue(key)!);
             var given = KeyArguments.ReadContext(parse, context, contextFile);
@@ -54,7 +54,6 @@ internal static class DeleteCommand
             if (!deleted) await TableHint.ForBucket(session.Terminal, node, b, cancel);
             return deleted ? ExitCode.Success : throw new CommandFailure(ExitCode.Failure, $"{b}/{k} is not found.");
         });
-        return command;
     }
 
     private static async Task<int> Empty(

@@ -1,10 +1,8 @@
 using System.CommandLine;
 using System.Diagnostics;
 using System.Text;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using Dynamo.Cli.Diagnosis;
-using Dynamo.Cli.Http;
 using Spectre.Console;
 
 namespace Dynamo.Cli.Commands;

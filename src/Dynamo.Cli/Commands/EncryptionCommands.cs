@@ -3,7 +3,7 @@ using Dynamo.Storage;
 
 namespace Dynamo.Cli.Commands;
 
-/// <summary><c>dynamo encrypt</c> and <c>dynamo decrypt</c>, and the key file option of the other commands.</summary>
+/// <summary><c>dynamo encrypt</c> and <c>dynamo decrypt</c>, and the options of other commands on stores.</summary>
 internal static class EncryptionCommands
 {
     private const string ExitCodes = """
@@ -35,6 +35,14 @@ internal static class EncryptionCommands
 
         {ExitCodes}
         """;
+
+    /// <summary>Creates the option that names a stopped node's data directory.</summary>
+    public static Option<DirectoryInfo> DataOption() => new("--data", "--data-dir")
+    {
+        Description = "The node's data directory.",
+        Required = true,
+        HelpName = "DIRECTORY",
+    };
 
     /// <summary>Creates the option that names the operator's key file.</summary>
     public static Option<FileInfo?> KeyFileOption(string description = "The key file, if the store is encrypted.") =>
@@ -85,23 +93,17 @@ internal static class EncryptionCommands
         Session session, string name, string summary, string details,
         Func<string, string, (string? KeyId, string Message)> convert)
     {
-        var data = new Option<DirectoryInfo>("--data", "--data-dir")
-        {
-            Description = "The node's data directory.",
-            Required = true,
-            HelpName = "DIRECTORY",
-        };
+        var data = DataOption();
         var keyFile = KeyFileOption("The key file: one key per line, newest first.");
         keyFile.Required = true;
         var command = new DocumentedCommand(name, summary, details, contactsNodes: false) { data, keyFile };
-        command.SetAction((parse, _) =>
+        command.SetAction(parse =>
         {
             var folder = parse.GetValue(data)!.FullName;
-            var (keyId, message) =
-                Translating(() => StoreOwner.Preserving(folder, () => convert(folder, parse.KeyFile(keyFile)!)));
+            var (keyId, message) = StoreOwner.Preserving(folder, () => convert(folder, parse.KeyFile(keyFile)!));
             if (session.WantsJson(parse)) session.Terminal.Json(new { Folder = folder, EncryptionKeyId = keyId });
             else session.Terminal.Text.WriteLine(message);
-            return Task.FromResult(ExitCode.Success);
+            return ExitCode.Success;
         });
         return command;
     }

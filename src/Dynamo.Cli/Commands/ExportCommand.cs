@@ -41,7 +41,7 @@ internal static class ExportCommand
         };
         var keyFile = EncryptionCommands.KeyFileOption("The key file with which to read encrypted backups.");
         var command = new DocumentedCommand("export", Summary, Details) { name, to, from, keyFile };
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var path = Files.Trim(parse.GetValue(to)!);
             if (path.Length == 0 || path.Contains("://", StringComparison.Ordinal))
@@ -65,7 +65,6 @@ internal static class ExportCommand
                 $"{TableSelection.Subject(table.Name)}: {CopyReport.Count(tally.Keys, "item")} exported to {path}.");
             return ExitCode.Success;
         });
-        return command;
     }
 
     private static async IAsyncEnumerable<Item> Items(

@@ -111,21 +111,9 @@ internal static partial class FieldChanges
         return map;
     }
 
-    private static JsonObject GetOrAddObject(JsonObject of, string name)
-    {
-        if (of[name] is JsonObject known) return known;
-        var part = new JsonObject();
-        of[name] = part;
-        return part;
-    }
+    private static JsonObject GetOrAddObject(JsonObject of, string name) => (JsonObject)(of[name] ??= new JsonObject());
 
-    private static JsonArray List(JsonObject of, string name)
-    {
-        if (of[name] is JsonArray known) return known;
-        var list = new JsonArray();
-        of[name] = list;
-        return list;
-    }
+    private static JsonArray List(JsonObject of, string name) => (JsonArray)(of[name] ??= new JsonArray());
 
     private static bool? IsOn(string value) => value.ToUpperInvariant() switch
     {

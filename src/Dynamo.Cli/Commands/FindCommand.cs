@@ -46,7 +46,7 @@ internal static class FindCommand
                 result.AddError($"--regex: {invalid.Message}");
         });
         var listing = new Listing(session, command);
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var query = new IndexQueryArguments(
                 parse.GetValue(bucket)!, parse.GetValue(field)!.ToLowerInvariant(), parse.GetValue(from)!, parse.GetValue(to), parse.GetValue(regex),
@@ -61,7 +61,6 @@ internal static class FindCommand
                 await TableHint.ForBucket(session.Terminal, node, query.Bucket, cancel);
             return ExitCode.Success;
         });
-        return command;
     }
 
     private static object Document(IndexQueryArguments query, bool withTerms, List<IndexMatch> matches) => withTerms

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text;
+using System.Text.Unicode;
 using Dynamo.Cli.Http;
 using Spectre.Console;
 
@@ -31,7 +32,7 @@ internal static class GetCommand
         var contextFile = KeyArguments.ContextFile("Write the context to this file, for a later put or delete.");
         var command = new DocumentedCommand("get", Summary, Details) { bucket, key, sibling, contextFile };
         var options = RequestOptions.ForGet(command);
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var (b, k) = (parse.GetValue(bucket)!, parse.GetValue(key)!);
             var response = await node.Get(b, k, options.Query(parse), cancel);
@@ -48,7 +49,6 @@ internal static class GetCommand
             else ValueOutput.Show(session.Terminal, response);
             return ExitCode.Success;
         });
-        return command;
     }
 
     private static int NotFound(Session session, ParseResult parse, string bucket, string key, KeyResponse response)
@@ -71,8 +71,6 @@ internal static class GetCommand
 internal static class ValueOutput
 {
     private const int PreviewLength = 60;
-
-    private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
 
     /// <summary>Returns the document that <c>--json</c> prints.</summary>
     public static object Document(string bucket, string key, KeyResponse response) => new
@@ -126,15 +124,5 @@ internal static class ValueOutput
         return text.Length > PreviewLength ? shown + " ..." : shown;
     }
 
-    private static string? AsText(byte[] bytes)
-    {
-        try
-        {
-            return Strict.GetString(bytes);
-        }
-        catch (DecoderFallbackException)
-        {
-            return null;
-        }
-    }
+    private static string? AsText(byte[] bytes) => Utf8.IsValid(bytes) ? Encoding.UTF8.GetString(bytes) : null;
 }

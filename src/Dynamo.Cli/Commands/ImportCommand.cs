@@ -94,7 +94,7 @@ internal static class ImportCommand
             if (result.GetValue(overwrite) && result.GetValue(ifAbsent))
                 result.AddError("--overwrite cannot be combined with --if-absent.");
         });
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var existing = parse.GetValue(overwrite) ? ExistingItems.Replaced
                 : parse.GetValue(ifAbsent) ? ExistingItems.Kept
@@ -138,7 +138,6 @@ internal static class ImportCommand
                 }
             }
         });
-        return command;
     }
 
     private static async Task<List<ImportSource>> Open(

@@ -19,7 +19,7 @@ internal static class KeysCommand
         var bucket = KeyArguments.Bucket();
         var command = new DocumentedCommand("keys", Summary, Details) { bucket };
         var listing = new Listing(session, command);
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var name = parse.GetValue(bucket)!;
             var pages = node.Stream($"{node.BucketPath(name)}/keys?keys=stream", cancel);
@@ -28,6 +28,5 @@ internal static class KeysCommand
             if ((keys?.Count ?? listing.Lines) == 0) await TableHint.ForBucket(session.Terminal, node, name, cancel);
             return ExitCode.Success;
         });
-        return command;
     }
 }

@@ -73,13 +73,12 @@ internal static class LinkCommand
             Change(session, remote, "remove", "End replication. Both clusters keep their data.", "has ended"),
         };
         foreach (var option in remote.All) command.Options.Add(option);
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             using var local = new LinkedClusterClient(node, session.Access(parse));
             await local.QueryAll(cancel);
             return await Show(session, parse, local, remote.Read(parse), null, cancel);
         });
-        return command;
     }
 
     private static DocumentedCommand Add(Session session, AccessOptions remoteAccess)
@@ -91,7 +90,7 @@ internal static class LinkCommand
         var localNodes = new Option<string?>("--our-nodes", "--local-nodes") { Description = "Comma-separated addresses at which the remote cluster reaches this cluster's nodes.", HelpName = "HOST:PORT" };
         var force = new Option<bool>("--force") { Description = "Link clusters that were linked before. Keys deleted since then may return." };
         var command = new DocumentedCommand("add", "Link this cluster with a remote cluster.", AddDetails) { name, address, localName, remoteNodes, localNodes, force };
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var access = remoteAccess.Read(parse);
             using var local = new LinkedClusterClient(node, session.Access(parse));
@@ -130,14 +129,13 @@ internal static class LinkCommand
                 ["by"] = Environment.UserName,
             };
         });
-        return command;
     }
 
     private static Command Change(Session session, AccessOptions remoteAccess, string verb, string summary, string done)
     {
         var name = Name("The local name of the remote cluster.");
         var command = new Command(verb, summary) { name };
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             using var local = new LinkedClusterClient(node, session.Access(parse));
             var localCluster = await local.Query(cancel);
@@ -162,7 +160,6 @@ internal static class LinkCommand
             if (remoteError is not null) session.Terminal.Error.WriteLine($"{remoteError} Run 'dynamo link {verb} {ClusterLink.NameFor(localCluster.Name)}' on the remote cluster too, using its name for this cluster.");
             return ExitCode.Success;
         });
-        return command;
 
         static JsonObject RequestBody(string name) => new() { ["name"] = name, ["by"] = Environment.UserName };
     }

@@ -35,18 +35,13 @@ internal static class LinkWaitCommand
 
     public static Command Create(Session session)
     {
-        var timeout = new Option<int>("--timeout")
-        {
-            Description = "Give up after this many seconds.",
-            HelpName = "SECONDS",
-            DefaultValueFactory = static _ => DefaultTimeoutSeconds,
-        };
+        var timeout = WaitCommand.TimeoutOption(DefaultTimeoutSeconds);
         var allow = new Option<bool>("--allow-unreplicated")
         {
             Description = "Succeed although tables or consistent bucket types stay behind.",
         };
         var command = new DocumentedCommand("wait", Summary, Details) { timeout, allow };
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var seconds = parse.GetValue(timeout);
             if (seconds is < 1 or > MaxTimeoutSeconds)
@@ -109,7 +104,6 @@ internal static class LinkWaitCommand
 
             bool IsBlocked() => unreplicated.BlocksSwitchOver() && !parse.GetValue(allow);
         });
-        return command;
     }
 
     // Returns the nodes that have not confirmed. A write may exist only as a hint, which no barrier covers, so the

@@ -53,7 +53,7 @@ internal static class MapCommand
         context.Description = "The context from a get. Later updates are not removed.";
         var command = new DocumentedCommand(verb, summary, Details) { bucket, key, changes, context, contextFile };
         var options = RequestOptions.ForPut(command);
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var given = KeyArguments.ReadContext(parse, context, contextFile);
             await node.Update(
@@ -61,7 +61,6 @@ internal static class MapCommand
                 read(parse.GetValue(changes)!).Update, given, cancel);
             return ExitCode.Success;
         });
-        return command;
     }
 
     private static IEnumerable<string> Lines(JsonNode? value) => Lines(value as JsonObject ?? [], "");

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Dynamo.Cli.Http;
 using Dynamo.Http;
 using Spectre.Console;
 
@@ -22,7 +21,7 @@ internal static class PreflistCommand
         var bucket = KeyArguments.Bucket();
         var key = KeyArguments.Key();
         var command = new DocumentedCommand("preflist", Summary, Details) { bucket, key };
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var (b, k) = (Uri.EscapeDataString(parse.GetValue(bucket)!), Uri.EscapeDataString(parse.GetValue(key)!));
             var type = node.BucketType is { } named ? $"?type={Uri.EscapeDataString(named)}" : "";
@@ -31,7 +30,6 @@ internal static class PreflistCommand
             else Show(session.Terminal, response);
             return ExitCode.Success;
         });
-        return command;
     }
 
     private static void Show(Terminal terminal, PreferenceListResponse response)

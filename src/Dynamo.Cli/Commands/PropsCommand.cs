@@ -38,19 +38,13 @@ internal static class PropsCommand
     {
         var bucket = KeyArguments.Bucket();
         var command = new Command("get", "Show a bucket's properties.") { bucket };
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var response = await node.Json(Path(node, parse.GetValue(bucket)!), cancel);
-            if (session.WantsJson(parse))
-            {
-                session.Terminal.Json(response);
-                return ExitCode.Success;
-            }
-
-            Show(session, response["props"]);
+            if (session.WantsJson(parse)) session.Terminal.Json(response);
+            else Show(session, response["props"]);
             return ExitCode.Success;
         });
-        return command;
     }
 
     private static DocumentedCommand Set(Session session)
@@ -67,27 +61,25 @@ internal static class PropsCommand
                 if (Validate(token.Value) is { } error) result.AddError(error);
         });
         var command = new DocumentedCommand("set", SetSummary, SetDetails) { bucket, pairs };
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var body = new JsonObject { ["props"] = Read(parse.GetValue(pairs)!) };
             await node.Send(HttpMethod.Put, Path(node, parse.GetValue(bucket)!), body, cancel);
             if (session.WantsJson(parse)) session.Terminal.Json(body);
             return ExitCode.Success;
         });
-        return command;
     }
 
     private static Command Reset(Session session)
     {
         var bucket = KeyArguments.Bucket();
         var command = new Command("reset", "Reset a bucket's properties to their defaults.") { bucket };
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             await node.Send(HttpMethod.Delete, Path(node, parse.GetValue(bucket)!), null, cancel);
             if (session.WantsJson(parse)) session.Terminal.Json(new { Bucket = parse.GetValue(bucket), Reset = true });
             return ExitCode.Success;
         });
-        return command;
     }
 
     /// <summary>Shows properties as a table.</summary>

@@ -83,7 +83,7 @@ internal static class PutCommand
         });
         var conditions = new WriteConditions(command, canCreate: true, context, contextFile);
         var options = RequestOptions.ForPut(command);
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var (b, k) = (parse.GetValue(bucket)!, parse.GetValue(key)!);
             var stored = await Value(
@@ -100,7 +100,6 @@ internal static class PutCommand
             else if (response.Values.Count > 0) ValueOutput.Show(session.Terminal, response);
             return ExitCode.Success;
         });
-        return command;
     }
 
     private static async Task<StoredValue> Value(string? text, FileInfo? file, string? type, IEnumerable<string> meta)

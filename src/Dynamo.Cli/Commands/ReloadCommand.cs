@@ -38,7 +38,7 @@ internal static class ReloadCommand
             Arity = ArgumentArity.ZeroOrMore,
         };
         var command = new DocumentedCommand("reload", Summary, Details) { names };
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var cluster = await node.Json<ClusterResponse>(NodeClient.ClusterPath, cancel);
             var connector = new MemberConnector(node, cluster.Self, cluster.Id, session.Access(parse));
@@ -49,7 +49,6 @@ internal static class ReloadCommand
             foreach (var difference in differences) await session.Terminal.Error.WriteLineAsync(difference);
             return differences.Count > 0 ? ExitCode.Failure : reloads.Max(static reload => reload.Code);
         });
-        return command;
     }
 
     // A node that is joining checks credentials too.
@@ -72,7 +71,7 @@ internal static class ReloadCommand
         try
         {
             using var client = (await connector.Connect(name, url, timeout: null, cancel)).Client;
-            using var response = await client.PostUnchecked(ReloadPath, new JsonObject(), cancel);
+            using var response = await client.SendUnchecked(HttpMethod.Post, ReloadPath, cancel, new JsonObject());
             if (response.StatusCode == HttpStatusCode.NotFound)
                 throw new CommandFailure(ExitCode.Failure, "Versions before 0.9.0 cannot reload. Restart the node.");
             await response.EnsureSuccess(cancel);

@@ -58,7 +58,7 @@ internal static class RepairCommand
             HelpName = "NODE",
         };
         var command = new DocumentedCommand("repair", Summary, Details) { names, noWait, beforeReplacing };
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var cluster = await node.Json<ClusterResponse>("/admin/cluster", cancel);
             var members = new MemberConnector(node, cluster.Self, cluster.Id, session.Access(parse));
@@ -95,7 +95,6 @@ internal static class RepairCommand
             Task<IReadOnlyList<SafetyProblem>> AwaitGroups() =>
                 safety.AwaitGroups(name => repairs.Exists(r => r.Name == name), progress, cancel);
         });
-        return command;
     }
 
     private static IEnumerable<MemberResponse> SelectMembers(ClusterResponse cluster, string[] names)

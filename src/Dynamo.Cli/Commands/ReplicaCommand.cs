@@ -73,7 +73,7 @@ internal sealed class ReplicaCommand(Session session)
         {
             _tables, Wait(), Remove(), Promote(),
         };
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var client = new ReplicaClient(node);
             var global = new SortedDictionary<string, ReplicationSummary>(StringComparer.Ordinal);
@@ -84,7 +84,6 @@ internal sealed class ReplicaCommand(Session session)
             else Print(global);
             return global.Values.SelectMany(ErrorsOf).Any() ? ExitCode.Failure : ExitCode.Success;
         });
-        return command;
     }
 
     /// <summary>Prints the result of a wait for each global table.</summary>
@@ -123,15 +122,10 @@ internal sealed class ReplicaCommand(Session session)
 
     private DocumentedCommand Wait()
     {
-        var timeout = new Option<int>("--timeout")
-        {
-            Description = "Give up after this many seconds.",
-            HelpName = "SECONDS",
-            DefaultValueFactory = static _ => DefaultTimeoutSeconds,
-        };
+        var timeout = WaitCommand.TimeoutOption(DefaultTimeoutSeconds);
         const string Summary = "Wait until the other regions have every write that this one has acknowledged.";
         var command = new DocumentedCommand("wait", Summary, WaitDetails) { timeout };
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var (client, seconds, named) = (new ReplicaClient(node), parse.GetValue(timeout), parse.GetValue(_tables));
             if (seconds is < 1 or > MaxTimeoutSeconds)
@@ -155,7 +149,6 @@ internal sealed class ReplicaCommand(Session session)
 
             return isVerified ? ExitCode.Success : ExitCode.Failure;
         });
-        return command;
     }
 
     private DocumentedCommand Remove()
@@ -187,10 +180,9 @@ internal sealed class ReplicaCommand(Session session)
         {
             partial,
         };
-        session.Bind(command, (parse, node, cancel) => Change(
+        return session.Bind(command, (parse, node, cancel) => Change(
             parse, node, (client, table) => client.Promote(table, parse.GetValue(partial), cancel),
             "it is independent, and accepts writes.", "No table is a detached replica.", cancel));
-        return command;
     }
 
     private async Task<int> Change(

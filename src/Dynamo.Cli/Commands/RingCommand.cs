@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using Dynamo.Cli.Http;
 using Dynamo.Http;
 using Spectre.Console;
 
@@ -32,14 +31,13 @@ internal static class RingCommand
     public static Command Create(Session session)
     {
         var command = new DocumentedCommand("ring", Summary, Details);
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var ring = await node.Json<RingResponse>("/admin/ring", cancel);
             if (session.WantsJson(parse)) session.Terminal.Json(new { ring.Partitions, ring.Owners });
             else Draw(session.Terminal, ring);
             return ExitCode.Success;
         });
-        return command;
     }
 
     private static void Draw(Terminal terminal, RingResponse ring)

@@ -29,12 +29,7 @@ internal static class SalvageCommand
 
     public static Command Create(Session session)
     {
-        var data = new Option<DirectoryInfo>("--data", "--data-dir")
-        {
-            Description = "The node's data directory.",
-            Required = true,
-            HelpName = "DIRECTORY",
-        };
+        var data = EncryptionCommands.DataOption();
         var keepAll = new Option<bool>("--keep-all")
         {
             Description = "Keep replicated keys without checking with the other members. Deleted keys may return. "
@@ -42,22 +37,15 @@ internal static class SalvageCommand
         };
         var keyFile = EncryptionCommands.KeyFileOption();
         var command = new DocumentedCommand("salvage", Summary, Details, contactsNodes: false) { data, keepAll, keyFile };
-        command.SetAction((parse, _) =>
+        command.SetAction(parse =>
         {
-            try
-            {
-                var folder = parse.GetValue(data)!.FullName;
-                var report = StoreOwner.Preserving(
-                    folder, () => StoreSalvage.Run(folder, parse.GetValue(keepAll), parse.KeyFile(keyFile)));
-                if (session.WantsJson(parse)) session.Terminal.Json(new { Folder = folder, Damaged = report is not null, Report = report });
-                else if (report is null) session.Terminal.Text.WriteLine($"The store in {folder} needs no salvage, and is unchanged.");
-                else Print(report, session.Terminal.Text);
-                return Task.FromResult(ExitCode.Success);
-            }
-            catch (StorageOpenException fault)
-            {
-                throw new CommandFailure(ExitCode.Failure, fault.Message);
-            }
+            var folder = parse.GetValue(data)!.FullName;
+            var report = StoreOwner.Preserving(
+                folder, () => StoreSalvage.Run(folder, parse.GetValue(keepAll), parse.KeyFile(keyFile)));
+            if (session.WantsJson(parse)) session.Terminal.Json(new { Folder = folder, Damaged = report is not null, Report = report });
+            else if (report is null) session.Terminal.Text.WriteLine($"The store in {folder} needs no salvage, and is unchanged.");
+            else Print(report, session.Terminal.Text);
+            return ExitCode.Success;
         });
         return command;
     }

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Dynamo.Cli.Http;
-using Dynamo.Core;
 
 namespace Dynamo.Cli.Commands;
 
@@ -46,7 +45,7 @@ internal static class SetCommand
         }
 
         var options = RequestOptions.ForPut(command);
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var (b, k) = (parse.GetValue(bucket)!, parse.GetValue(key)!);
             var given = verb == "remove" ? KeyArguments.ReadContext(parse, context, contextFile) : null;
@@ -55,7 +54,6 @@ internal static class SetCommand
                 b, k, options.Query(parse, Kind), new JsonObject { [verb + "_all"] = all }, given, cancel);
             return ExitCode.Success;
         });
-        return command;
     }
 
     private static DocumentedCommand Contains(Session session)
@@ -65,7 +63,7 @@ internal static class SetCommand
         const string summary = "Test for an element: exit with 0 if the set contains it, and 1 if not.";
         var command = new DocumentedCommand("contains", summary, Details) { bucket, key, element };
         var options = RequestOptions.ForGet(command);
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var (b, k, sought) = (parse.GetValue(bucket)!, parse.GetValue(key)!, parse.GetValue(element)!);
             var query = options.Query(parse, Kind, $"element={Uri.EscapeDataString(sought)}");
@@ -74,7 +72,6 @@ internal static class SetCommand
             return contains ? ExitCode.Success
                 : throw new CommandFailure(ExitCode.Failure, $"{b}/{k} has no element {sought}.");
         });
-        return command;
     }
 
     // In a HyperLogLog bucket type, the value is a number instead of an array.

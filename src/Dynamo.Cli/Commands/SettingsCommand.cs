@@ -24,14 +24,13 @@ internal static class SettingsCommand
     private static Command Get(Session session)
     {
         var command = new Command("get", "Show the cluster-wide settings.");
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var response = await node.Json(Path, cancel);
             if (session.WantsJson(parse)) session.Terminal.Json(response);
             else foreach (var (name, value) in response.AsObject()) session.Terminal.Text.WriteLine($"{name}={value}");
             return ExitCode.Success;
         });
-        return command;
     }
 
     private static DocumentedCommand Set(Session session)
@@ -43,14 +42,13 @@ internal static class SettingsCommand
                 if (Read(token.Value) is null) result.AddError($"'{token.Value}' is not a valid setting. Use {Plus}={Blank} or {Plus}={Literal}.");
         });
         var command = new DocumentedCommand("set", "Change a cluster-wide setting.", SetDetails) { pair };
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var body = new JsonObject { [Plus] = Read(parse.GetValue(pair)!) };
             await node.Send(HttpMethod.Put, Path, body, cancel);
             if (session.WantsJson(parse)) session.Terminal.Json(body);
             return ExitCode.Success;
         });
-        return command;
     }
 
     // Returns the value as /admin/settings expects it; null if the name or value is invalid.

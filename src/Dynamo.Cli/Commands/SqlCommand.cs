@@ -42,7 +42,7 @@ internal static class SqlCommand
         {
             if (result.GetValue(limit) < 1) result.AddError("--limit must be 1 or more.");
         });
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var sql = Files.Trim(parse.GetValue(text)!);
             var (json, values) = ReadParameters(Files.Trim(parse.GetValue(parameters) ?? "[]"));
@@ -57,7 +57,6 @@ internal static class SqlCommand
                 : run.Write(request, cancel));
             return ExitCode.Success;
         });
-        return command;
     }
 
     private static (JsonElement Json, List<AttributeValue> Values) ReadParameters(string text)

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Dynamo.Cli.Diagnosis;
-using Dynamo.Cli.Http;
 using Dynamo.Core;
 using Dynamo.Http;
 using Spectre.Console;
@@ -38,7 +37,7 @@ internal static class StatusCommand
     {
         var verbose = new Option<bool>("--verbose") { Description = "Also list the findings that follow from others." };
         var command = new DocumentedCommand("status", Summary, Details) { verbose };
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var health = await ClusterHealth.Read(node, session.Access(parse), cancel);
             var diagnosis = health.Diagnose();
@@ -54,7 +53,6 @@ internal static class StatusCommand
 
             return diagnosis.State == ClusterDiagnosis.Healthy ? ExitCode.Success : ExitCode.Failure;
         });
-        return command;
     }
 
     private static void ShowDiagnosis(TextWriter output, ClusterDiagnosis diagnosis, bool isVerbose)

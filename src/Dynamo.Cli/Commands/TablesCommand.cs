@@ -20,7 +20,7 @@ internal static class TablesCommand
     public static Command Create(Session session)
     {
         var command = new DocumentedCommand("tables", Summary, Details);
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             const string path = "/admin/tables";
             var document = await node.Json(path, cancel);
@@ -30,7 +30,6 @@ internal static class TablesCommand
             else session.Terminal.Pretty.Write(Grid(tables));
             return ExitCode.Success;
         });
-        return command;
     }
 
     private static Table Grid(IEnumerable<TableSummary> tables)

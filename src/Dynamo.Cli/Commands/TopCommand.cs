@@ -24,7 +24,7 @@ internal static class TopCommand
         var minutes = Count("--minutes", "The minutes to cover", TopReport.DefaultMinutes, TopReport.MaxMinutes);
         var limit = Count("--limit", "The most rows in each list", TopReport.DefaultRows, TopReport.MaxRows);
         var command = new DocumentedCommand("top", Summary, Details) { minutes, limit };
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var path = $"/admin/top?minutes={Read(parse, minutes, TopReport.MaxMinutes)}"
                 + $"&limit={Read(parse, limit, TopReport.MaxRows)}";
@@ -37,7 +37,6 @@ internal static class TopCommand
                 await session.Terminal.Error.WriteLineAsync($"The requests of {name} are not included: {reason}.");
             return report.Missing.Count == 0 ? ExitCode.Success : ExitCode.Unavailable;
         });
-        return command;
     }
 
     private static Option<int> Count(string name, string description, int standard, int max) =>

@@ -127,7 +127,7 @@ internal sealed class TriggerCommand(Session session)
         var details = $"Examples:\n  dynamo trigger {verb} orders index {example}".TrimEnd();
         var command = new DocumentedCommand(verb, summary, details) { _table, _name };
         foreach (var member in members) command.Options.Add(member.Option);
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var (table, name) = (parse.GetValue(_table), parse.GetValue(_name));
             var request = new JsonObject { ["TableName"] = table, ["TriggerName"] = name };
@@ -138,7 +138,6 @@ internal sealed class TriggerCommand(Session session)
             else session.Terminal.Text.WriteLine($"{done} the trigger {name} of {table}.");
             return ExitCode.Success;
         });
-        return command;
     }
 
     private DocumentedCommand List()

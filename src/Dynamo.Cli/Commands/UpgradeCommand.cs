@@ -41,7 +41,7 @@ internal static class UpgradeCommand
     {
         var command = new DocumentedCommand(
             "status", "Show the versions, and whether a rollback is possible.", StatusDetails);
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var cluster = await node.Json<ClusterResponse>(NodeClient.ClusterPath, cancel);
             var connector = new MemberConnector(node, cluster.Self, cluster.Id, session.Access(parse));
@@ -51,14 +51,13 @@ internal static class UpgradeCommand
             else Show(session.Terminal.Text, report);
             return report.Members.All(static member => member.Error is null) ? ExitCode.Success : ExitCode.Failure;
         });
-        return command;
     }
 
     private static DocumentedCommand Finalization(Session session)
     {
         var confirm = new Option<bool>("--confirm") { Description = "Confirm that the upgrade becomes permanent." };
         var command = new DocumentedCommand("finalize", "Make an upgrade permanent.", FinalizeDetails) { confirm };
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             if (!parse.GetValue(confirm))
                 throw new CommandFailure(ExitCode.Usage, "Finalizing cannot be undone. Add --confirm to proceed.");
@@ -72,7 +71,6 @@ internal static class UpgradeCommand
             else session.Terminal.Text.WriteLine($"Finalized. Every member has stored protocol level {level}.");
             return ExitCode.Success;
         });
-        return command;
     }
 
     private static async Task<Member> Query(MemberResponse member, MemberConnector connector, CancellationToken cancel)
@@ -101,7 +99,7 @@ internal static class UpgradeCommand
     // Returns null if the node is too old to have the route.
     private static async Task<JsonNode?> ReadStatus(NodeClient node, CancellationToken cancel)
     {
-        using var probe = await node.SendUnchecked(HttpMethod.Get, Path, "", cancel);
+        using var probe = await node.SendUnchecked(HttpMethod.Get, Path, cancel);
         return probe.StatusCode == HttpStatusCode.NotFound ? null : await node.Json(Path, cancel);
     }
 

@@ -58,6 +58,14 @@ internal static class WaitCommand
 
     private const int DefaultTimeoutSeconds = 600, MaxTimeoutSeconds = 7 * 86_400;
 
+    /// <summary>Creates the <c>--timeout</c> option of the other commands that wait.</summary>
+    public static Option<int> TimeoutOption(int defaultSeconds) => new("--timeout")
+    {
+        Description = "Give up after this many seconds.",
+        HelpName = "SECONDS",
+        DefaultValueFactory = _ => defaultSeconds,
+    };
+
     public static Command Create(Session session) =>
         new DocumentedCommand("wait", Summary, Details) { SafeToStop(session), HasData(session) };
 

@@ -78,7 +78,7 @@ internal static class WatchCommand
             if (result.GetValue(cursor) is { } text && Files.Trim(text).Length == 0) result.AddError("--cursor is empty.");
         });
         var listing = new Listing(session, command);
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var remaining = parse.GetValue(limit) ?? long.MaxValue;
             if (parse.GetValue(table) is { } name)
@@ -111,7 +111,6 @@ internal static class WatchCommand
                 return line.Key is null || --remaining > 0;
             }
         });
-        return command;
     }
 
     private static Uri DefaultEndpoint(Terminal terminal, Uri node)

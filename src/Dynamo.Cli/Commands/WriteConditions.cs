@@ -62,7 +62,7 @@ internal sealed class WriteConditions
     {
         // The default type is never consistent.
         if (node.BucketType is null) return false;
-        using var response = await node.SendUnchecked(HttpMethod.Get, $"{node.BucketPath(bucket)}/props", "", cancel);
+        using var response = await node.SendUnchecked(HttpMethod.Get, $"{node.BucketPath(bucket)}/props", cancel);
         // An unconditional write reports an unknown type itself, and does not need permission to read.
         if (!mustKnow && response.StatusCode is HttpStatusCode.NotFound or HttpStatusCode.Forbidden) return false;
         await response.EnsureSuccess(cancel);

@@ -46,12 +46,12 @@ internal sealed class CopySources(NodeAccess access, int parallel, bool allowSta
         {
             Advice = "--from can name any other node of the source.",
         };
-        using var response = await node.SendUnchecked(HttpMethod.Get, NodeClient.ClusterPath, "", cancel);
+        using var response = await node.SendUnchecked(HttpMethod.Get, NodeClient.ClusterPath, cancel);
         var body = await response.Content.ReadAsStringAsync(cancel);
         var status = response.StatusCode;
         if (status != HttpStatusCode.NotFound)
         {
-            using var probe = await node.SendUnchecked(HttpMethod.Head, DynamoSource.ReadPath, "", cancel);
+            using var probe = await node.SendUnchecked(HttpMethod.Head, DynamoSource.ReadPath, cancel);
             status = probe.StatusCode;
         }
 

@@ -42,7 +42,7 @@ internal sealed class CopyTarget : IDisposable
         NodeClient node, NodeAccess access, TransientRetry retry, CancellationToken cancel)
     {
         var cluster = await node.Json(NodeClient.ClusterPath, cancel);
-        using (var probe = await node.SendUnchecked(HttpMethod.Head, MergePath, "", cancel))
+        using (var probe = await node.SendUnchecked(HttpMethod.Head, MergePath, cancel))
         {
             if (probe.StatusCode != HttpStatusCode.MethodNotAllowed)
                 throw new CommandFailure(ExitCode.Failure, "The target is too old for a copy. Upgrade it first.");

@@ -78,7 +78,7 @@ internal sealed class RiakClient : IDisposable
                 && !cancel.IsCancellationRequested)
             {
                 // This throws if the node is down. Otherwise the fault lies with the key.
-                using var ping = await _node.SendUnchecked(HttpMethod.Get, "/ping", "", cancel);
+                using var ping = await _node.SendUnchecked(HttpMethod.Get, "/ping", cancel);
                 if (attempt == Attempts || error is OperationCanceledException)
                     throw new InvalidDataException(error.GetBaseException().Message, error);
             }

@@ -60,7 +60,7 @@ internal sealed class RiakSource : ICopySource
     public static async Task<RiakSource> Open(
         NodeClient node, NodeAccess access, int parallel, TransientRetry retry, CancellationToken cancel)
     {
-        using var stats = await node.SendUnchecked(HttpMethod.Get, "/stats", "", cancel);
+        using var stats = await node.SendUnchecked(HttpMethod.Get, "/stats", cancel);
         if (stats.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden
             or HttpStatusCode.UpgradeRequired)
         {
@@ -101,7 +101,7 @@ internal sealed class RiakSource : ICopySource
                 continue;
             }
 
-            using var response = await _node.SendUnchecked(HttpMethod.Get, $"{CopyBucket.PathOf(type)}/props", "", cancel);
+            using var response = await _node.SendUnchecked(HttpMethod.Get, $"{CopyBucket.PathOf(type)}/props", cancel);
             if (response.StatusCode == HttpStatusCode.NotFound)
                 throw new CommandFailure(ExitCode.Failure, $"Riak has no active bucket type {type}.");
             await response.EnsureSuccess(cancel);

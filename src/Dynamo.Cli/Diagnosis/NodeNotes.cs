@@ -49,7 +49,7 @@ internal static class NodeNotes
         _ => "data",
     };
 
-    private static string Size(long bytes) => bytes switch
+    public static string Size(long bytes) => bytes switch
     {
         >= 1 << 30 => $"{bytes / (double)(1 << 30):0.0} GiB",
         >= 1 << 20 => $"{bytes / (double)(1 << 20):0.0} MiB",

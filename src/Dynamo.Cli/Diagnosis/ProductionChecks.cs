@@ -1,4 +1,3 @@
-using Dynamo.Cli.Http;
 using Dynamo.Core;
 using Dynamo.Http;
 using Dynamo.Telemetry;

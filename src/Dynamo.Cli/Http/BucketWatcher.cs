@@ -63,7 +63,7 @@ internal sealed class BucketWatcher(NodeClient node, string path, Func<WatchLine
     private async Task<bool> Follow(CancellationToken cancel)
     {
         var target = _cursor is null ? path : $"{path}&cursor={Uri.EscapeDataString(_cursor)}";
-        using var response = await node.SendUnchecked(HttpMethod.Get, target, "", cancel);
+        using var response = await node.SendUnchecked(HttpMethod.Get, target, cancel);
         if (response.StatusCode is HttpStatusCode.BadGateway or HttpStatusCode.GatewayTimeout)
             throw new CommandFailure(ExitCode.Unreachable, $"A proxy cannot reach the node at {node.Url}.");
         if (response.StatusCode == HttpStatusCode.NotFound && node.BucketType is null)

@@ -35,7 +35,7 @@ internal sealed class LinkedClusterClient(NodeClient node, NodeAccess? access) :
 
     private async Task<LinkStatusResponse> Query(bool isRemote, CancellationToken cancel)
     {
-        using var response = await node.SendUnchecked(HttpMethod.Get, Path, "", cancel);
+        using var response = await node.SendUnchecked(HttpMethod.Get, Path, cancel);
         if (isRemote && response.StatusCode == System.Net.HttpStatusCode.Unauthorized)
             throw new CommandFailure(ExitCode.Failure, $"The node at {node.Url.Authority} requires a token of its cluster. Pass it with --there-token-file.");
         if (response.StatusCode == System.Net.HttpStatusCode.NotFound)
@@ -133,7 +133,7 @@ internal sealed class LinkedClusterClient(NodeClient node, NodeAccess? access) :
         try
         {
             using var client = (await members.Connect(member.Name, member.Url, RequestTimeout, cancel)).Client;
-            using var response = await client.SendUnchecked(method, BarrierPath, "", cancel);
+            using var response = await client.SendUnchecked(method, BarrierPath, cancel);
             // Waiting does not help with a missing route or a rejected token.
             isPermanent = (int)response.StatusCode is 401 or 403 or 404;
             if (response.StatusCode == System.Net.HttpStatusCode.NotFound)

@@ -63,7 +63,7 @@ internal sealed class NodeClient : IDisposable
     {
         try
         {
-            using var response = await Send(HttpMethod.Get, "/ping", cancel);
+            using var response = await SendUnchecked(HttpMethod.Get, "/ping", cancel);
             return response.IsSuccessStatusCode;
         }
         catch (CommandFailure)
@@ -118,7 +118,7 @@ internal sealed class NodeClient : IDisposable
     /// <summary>Reads a counter; null when there is none.</summary>
     public async Task<Int128?> Counter(string bucket, string key, string query, CancellationToken cancel)
     {
-        using var response = await Send(HttpMethod.Get, CounterPath(bucket, key) + query, cancel);
+        using var response = await SendUnchecked(HttpMethod.Get, CounterPath(bucket, key) + query, cancel);
         return response.StatusCode == HttpStatusCode.NotFound ? null : await response.ReadNumber(cancel);
     }
 
@@ -140,9 +140,7 @@ internal sealed class NodeClient : IDisposable
     /// <summary>Sends a request with an optional JSON body, and returns the JSON response.</summary>
     public async Task<JsonNode> Json(HttpMethod method, string path, JsonNode? body, CancellationToken cancel)
     {
-        using var request = Request(method, path);
-        if (body is not null) request.Content = Content(body);
-        using var response = await Send(request, cancel);
+        using var response = await SendUnchecked(method, path, cancel, body);
         await response.EnsureSuccess(cancel);
         var document = await ReadJson(response, path, cancel);
         if (path == ClusterPath) VerifyIdentity(document["self"]?.ToString(), document["id"]?.ToString());
@@ -152,9 +150,7 @@ internal sealed class NodeClient : IDisposable
     /// <summary>Returns the JSON response: an empty object if there is no body, or null if not found.</summary>
     public async Task<JsonNode?> JsonIfFound(HttpMethod method, string path, CancellationToken cancel, JsonNode? body = null)
     {
-        using var request = Request(method, path);
-        if (body is not null) request.Content = Content(body);
-        using var response = await Send(request, cancel);
+        using var response = await SendUnchecked(method, path, cancel, body);
         // A 404 for an unknown bucket type has a different body, and is reported as an error.
         if (response.StatusCode == HttpStatusCode.NotFound && (await response.Content.ReadAsStringAsync(cancel)).Trim() is "not found" or ['{', ..]) return null;
         await response.EnsureSuccess(cancel);
@@ -182,9 +178,7 @@ internal sealed class NodeClient : IDisposable
     /// <summary>Sends a request with an optional JSON body, and checks that it succeeded.</summary>
     public async Task Send(HttpMethod method, string path, JsonNode? body, CancellationToken cancel)
     {
-        using var request = Request(method, path);
-        if (body is not null) request.Content = Content(body);
-        using var response = await Send(request, cancel);
+        using var response = await SendUnchecked(method, path, cancel, body);
         await response.EnsureSuccess(cancel);
     }
 
@@ -224,19 +218,13 @@ internal sealed class NodeClient : IDisposable
         await response.EnsureSuccess(cancel);
     }
 
-    /// <summary>Sends a request, conditional on an ETag unless that is "". The status is not checked.</summary>
-    public async Task<HttpResponseMessage> SendUnchecked(HttpMethod method, string path, string tag, CancellationToken cancel)
+    /// <summary>Sends a request with an optional JSON body. The status is not checked.</summary>
+    public async Task<HttpResponseMessage> SendUnchecked(
+        HttpMethod method, string path, CancellationToken cancel, JsonNode? body = null)
     {
         using var request = Request(method, path);
-        if (tag.Length > 0) request.Headers.TryAddWithoutValidation("If-None-Match", $"\"{tag}\"");
-        return await Send(request, cancel);
-    }
-
-    /// <summary>Posts a JSON body. The status is not checked.</summary>
-    public async Task<HttpResponseMessage> PostUnchecked(string path, JsonNode body, CancellationToken cancel)
-    {
-        using var request = Request(HttpMethod.Post, path);
-        request.Content = Content(body);
+        if (body is not null)
+            request.Content = new StringContent(body.ToJsonString(), Encoding.UTF8, "application/json");
         return await Send(request, cancel);
     }
 
@@ -244,7 +232,7 @@ internal sealed class NodeClient : IDisposable
     public async IAsyncEnumerable<ListPage> Stream(
         string path, [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancel)
     {
-        using var response = await Send(HttpMethod.Get, path, cancel);
+        using var response = await SendUnchecked(HttpMethod.Get, path, cancel);
         await response.EnsureSuccess(cancel);
         await using var body = await response.Content.ReadAsStreamAsync(cancel);
         var pages = JsonSerializer.DeserializeAsyncEnumerable<ListPage>(body, topLevelValues: true, JsonStyle, cancel);
@@ -284,8 +272,6 @@ internal sealed class NodeClient : IDisposable
         }
     }
 
-    private static StringContent Content(JsonNode body) => new(body.ToJsonString(), Encoding.UTF8, "application/json");
-
     private string KeyPath(string bucket, string key) =>
         $"{BucketPath(bucket)}/keys/{Uri.EscapeDataString(key)}";
 
@@ -317,12 +303,6 @@ internal sealed class NodeClient : IDisposable
         // If the connection closes before the response, HttpClient resends a request that has no content.
         request.Content ??= new ByteArrayContent([]);
         return ConsistentOutcome.Of(() => Send(request, cancel), cancel);
-    }
-
-    private async Task<HttpResponseMessage> Send(HttpMethod method, string path, CancellationToken cancel)
-    {
-        using var request = Request(method, path);
-        return await Send(request, cancel);
     }
 
     private async Task<HttpResponseMessage> Send(HttpRequestMessage request, CancellationToken cancel)

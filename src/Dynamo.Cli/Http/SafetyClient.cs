@@ -101,7 +101,7 @@ internal sealed class SafetyClient(NodeClient node, NodeAccess? access, bool has
 
     private static async Task<string?> Get(NodeClient client, string path, CancellationToken cancel)
     {
-        using var response = await client.SendUnchecked(HttpMethod.Get, path, "", cancel);
+        using var response = await client.SendUnchecked(HttpMethod.Get, path, cancel);
         if (response.StatusCode == HttpStatusCode.NotFound) return null;
         await response.EnsureSuccess(cancel);
         return (await response.Content.ReadAsStringAsync(cancel)).Trim();

@@ -1,4 +1,5 @@
 using Dynamo.DynamoDb;
+using static Dynamo.Cli.Diagnosis.NodeNotes;
 
 namespace Dynamo.Cli.Offsite;
 
@@ -28,13 +29,6 @@ internal sealed record ListedTimeline(
         foreach (var id in await Timeline.ListIds(location.Store, cancel)) all.Add(await Read(location, id, cancel));
         return [.. all.OrderBy(static timeline => timeline.Oldest)];
     }
-
-    private static string Size(long bytes) => bytes switch
-    {
-        >= 1 << 30 => $"{bytes / (double)(1 << 30):0.0} GiB",
-        >= 1 << 20 => $"{bytes / (double)(1 << 20):0.0} MiB",
-        _ => $"{bytes / 1024.0:0.0} KiB",
-    };
 
     public string?[] Describe() =>
     [

@@ -90,7 +90,7 @@ internal sealed partial class OffsiteCommand(Session session)
         {
             Start(), Stop(), Wait(), Restore(), List(), Verify(), Fetch(), Prune(), Delete(),
         };
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var status = await node.Tables.Offsite<OffsiteSummary>("DescribeOffsite", cancel)
                 ?? throw new CommandFailure(
@@ -100,7 +100,6 @@ internal sealed partial class OffsiteCommand(Session session)
                 ? ExitCode.Success
                 : ExitCode.Failure;
         });
-        return command;
     }
 
     private static DateTimeOffset? ParseTime(ArgumentResult result)
@@ -123,7 +122,7 @@ internal sealed partial class OffsiteCommand(Session session)
     private DocumentedCommand Start()
     {
         var command = new DocumentedCommand("start", "Start continuous backups of all tables.", StartDetails);
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var cluster = await node.Json<ClusterResponse>("/admin/cluster", cancel);
             var status = (await node.Tables.Offsite<OffsiteSummary>("StartOffsite", cancel))!;
@@ -150,28 +149,21 @@ internal sealed partial class OffsiteCommand(Session session)
 
             return code;
         });
-        return command;
     }
 
     private DocumentedCommand Stop()
     {
         var command = new DocumentedCommand("stop", "Stop the backups, and keep what is stored.", StopDetails);
-        session.Bind(command, async (parse, node, cancel) => Print(
+        return session.Bind(command, async (parse, node, cancel) => Print(
             parse, new { Stopped = await node.Tables.Offsite<string>("StopOffsite", cancel) },
             "Off-site backups are stopped. Later writes are NOT protected."));
-        return command;
     }
 
     private DocumentedCommand Wait()
     {
-        var timeout = new Option<int>("--timeout")
-        {
-            Description = "Give up after this many seconds.",
-            HelpName = "SECONDS",
-            DefaultValueFactory = static _ => 600,
-        };
+        var timeout = Commands.WaitCommand.TimeoutOption(600);
         var command = new DocumentedCommand("wait", "Wait until all tables are protected.", WaitDetails) { timeout };
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var begun = await node.Tables.Offsite<OffsiteSummary>("CheckOffsite", cancel);
             var (began, progress) = (Time.GetTimestamp(), new WaitProgress(session.Terminal.Error));
@@ -193,7 +185,6 @@ internal sealed partial class OffsiteCommand(Session session)
                 await Task.Delay(PollEvery, Time, cancel);
             }
         });
-        return command;
     }
 
     private DocumentedCommand Restore()
@@ -217,7 +208,7 @@ internal sealed partial class OffsiteCommand(Session session)
         {
             _from, _timeline, _time, table, name, ttl, skip, salvage,
         };
-        session.Bind(command, async (parse, node, cancel) =>
+        return session.Bind(command, async (parse, node, cancel) =>
         {
             var from = OffsiteLocation.Parse(parse.GetValue(_from)!);
             string[] tables = [.. (parse.GetValue(table) ?? []).Distinct()];
@@ -250,7 +241,6 @@ internal sealed partial class OffsiteCommand(Session session)
                     : $"TTL is disabled in {string.Join(", ", withoutTtl ?? ["the restored tables"])}.",
                 "To protect these tables, run 'dynamo offsite start' and 'dynamo offsite wait'.");
         });
-        return command;
     }
 
     // Any member can be the one that has to run the restore, which would then never begin.

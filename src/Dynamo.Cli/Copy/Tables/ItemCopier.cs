@@ -1,6 +1,5 @@
 using Dynamo.Core;
 using Dynamo.DynamoDb;
-using Dynamo.Storage;
 
 namespace Dynamo.Cli.Copy.Tables;
 
