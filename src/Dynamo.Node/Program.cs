@@ -6,7 +6,6 @@ using Dynamo.Http;
 using Dynamo.Node;
 using Dynamo.Platform;
 using Dynamo.Storage;
-using Dynamo.Telemetry;
 
 const int clean = 0, failed = 1, invalidConfig = 2, portInUse = 3, folderUnusable = 4, fatalFault = 5;
 

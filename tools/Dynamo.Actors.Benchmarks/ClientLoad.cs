@@ -1,7 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Akka.Actor;
-using Akka.Configuration;
 using Dynamo.Client;
 using Dynamo.Core;
 using Dynamo.Testing.Load;
@@ -15,19 +13,15 @@ internal static class ClientLoad
 
     public static async Task<int> Run(Arguments arguments)
     {
-        var config = ConfigurationFactory.ParseString($$"""
-            akka { loglevel = ERROR, actor.provider = local }
-            akka.remote.dot-netty.tcp.hostname = "{{arguments.Text("--host")}}"
-            """);
-        using var system = ActorSystem.Create("load", config.WithFallback(DynamoClient.DefaultConfig()));
         // Each history line must be exactly one request, which a retry by the library would violate.
-        await using var client = DynamoClient.Start(
-            system, new DynamoClientOptions
-            {
-                Contacts = arguments.List("--contacts"),
-                FallbackContacts = arguments.Has("--fallback") ? arguments.List("--fallback") : [],
-                Resend = ResendPolicy.Never,
-            });
+        var options = new DynamoClientOptions
+        {
+            Contacts = arguments.List("--contacts"),
+            FallbackContacts = arguments.Has("--fallback") ? arguments.List("--fallback") : [],
+            Resend = ResendPolicy.Never,
+        };
+        await using var connected = new ConnectedClient(options, arguments.Text("--host"));
+        var client = connected.Client;
         var output = TextWriter.Synchronized(new StreamWriter(Console.OpenStandardOutput()) { AutoFlush = true });
         var book = new SharedLoadState(arguments.Number("--first"), arguments.Number("--step"), (int)arguments.Number("--keys"), line => output.WriteLine(line.ToJson()));
         using var stop = new CancellationTokenSource();
@@ -36,10 +30,7 @@ internal static class ClientLoad
         var clients = Enumerable.Range(0, (int)arguments.Number("--clients"))
             .Select(i => new LoadClient($"client{i + 1}", new ClientTarget(client), book, seed + (ulong)i, pause).Run(stop.Token)).ToList();
         // Standard input closes when the parent process stops the load or dies.
-        while (await Console.In.ReadLineAsync() is not null)
-        {
-        }
-
+        await Console.In.ReadToEndAsync();
         await stop.CancelAsync();
         await Task.WhenAll(clients);
         return 0;

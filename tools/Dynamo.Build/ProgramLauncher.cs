@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Dynamo.Build;
 
 /// <summary>Builds and runs a program that takes the paths of other programs as options.</summary>

@@ -1,4 +1,3 @@
-using Akka.Actor;
 using Akka.Persistence.Query;
 using Akka.Streams;
 using Dynamo.Chaos.Journal;

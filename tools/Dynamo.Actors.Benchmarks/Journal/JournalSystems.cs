@@ -8,12 +8,12 @@ namespace Dynamo.Actors.Benchmarks.Journal;
 internal static class JournalSystems
 {
     // The journal runs without the replay filter, which costs a message per event.
-    public static ActorSystem OnDynamo(string contacts, bool hasGlobalQueries, string bucket = "akka") =>
+    public static ActorSystem OnDynamo(string contacts, bool hasGlobalQueries) =>
         ActorSystem.Create("journal", ConfigurationFactory.ParseString($$"""
             akka { loglevel = ERROR, log-dead-letters = off, coordinated-shutdown.run-by-actor-system-terminate = off }
             akka.persistence.journal-plugin-fallback.replay-filter.mode = off
             dynamo.persistence.contacts = "{{contacts}}"
-            dynamo.persistence.bucket = "{{bucket}}"
+            dynamo.persistence.bucket = "akka"
             dynamo.persistence.global-queries = {{hasGlobalQueries}}
             akka.persistence.journal.plugin = "{{DynamoPersistence.JournalPluginId}}"
             akka.persistence.snapshot-store.plugin = "{{DynamoPersistence.SnapshotPluginId}}"
