@@ -19,7 +19,7 @@ internal static class Reindexing
     {
         if (change.New is null) return Task.CompletedTask;
         var used = change.Table;
-        var lookup = call.Catalog.TryGet(used.Name);
+        var lookup = call.Catalog.TryGet(used.Name).Preserve();
         return lookup.IsCompletedSuccessfully && !IsOutdated(used, lookup.Result)
             ? Task.CompletedTask
             : CorrectInTime(call, key, used, lookup.AsTask());

@@ -29,7 +29,7 @@ internal readonly record struct SelectPosition(int Read, Item? After)
         if (bytes.Length < HeaderBytes || !bytes.AsSpan().StartsWith(Checksum(bytes, request, target))) throw Invalid();
         var read = BinaryPrimitives.ReadInt32BigEndian(bytes.AsSpan(ChecksumBytes));
         if (bytes.Length == HeaderBytes) return new SelectPosition(read, null);
-        using var json = RequestJson.Parse(bytes[HeaderBytes..]);
+        using var json = RequestJson.Parse(bytes.AsMemory(HeaderBytes));
         var after = Item.Read(json.RootElement);
         target.CheckStartingKey(after);
         return new SelectPosition(read, after);
