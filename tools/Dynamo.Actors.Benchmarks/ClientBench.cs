@@ -18,7 +18,7 @@ internal static class ClientBench
     public static async Task<int> Run(Arguments arguments)
     {
         await using var connected = new ConnectedClient(
-            new DynamoClientOptions { Contacts = arguments.List("--contacts") }, arguments.Text("--host", "127.0.0.1"));
+            new DynamoClientOptions { Contacts = arguments.List("--contacts") }, "127.0.0.1");
         var client = connected.Client;
         Dictionary<string, (BenchKeys, BenchValues)> buckets = [];
         if (arguments.Text("--session", "false") == "true") return await Session.Serve(Measure);

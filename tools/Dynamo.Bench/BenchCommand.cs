@@ -21,7 +21,7 @@ internal sealed class BenchCommand : RootCommand
         Scenarios, with their default rounds, turns, seconds and warm-up:
         {string.Join('\n', Scenario.All.Select(Describe))}
 
-        A prefix selects a group: "offsite" runs every "offsite-*" scenario. "peers" does not include "peers-tables".
+        A prefix selects a group: "vectors" runs every "vectors-*" scenario. "peers" does not include "peers-tables".
         If the selected scenarios have different defaults, those are {Describe(Schedule.Standard)}.
 
         Examples:
@@ -97,7 +97,7 @@ internal sealed class BenchCommand : RootCommand
 
     private readonly Option<int> _nodes = new("--nodes")
     {
-        Description = "Nodes per cluster for compare, availability and the dynamodb scenarios: 3 to 12.",
+        Description = "Nodes per cluster for compare, availability and the scenarios of tables: 3 to 12.",
         DefaultValueFactory = static _ => 3,
         HelpName = "N",
     };

@@ -1,27 +1,14 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
-using Dynamo.Bench.Scenarios;
 using Dynamo.Chaos.Beds;
 using Dynamo.Prerequisites;
 
 namespace Dynamo.Bench.Tests;
 
-/// <summary>
-/// Tests simulated link latency (where network namespaces are permitted) and the detection of leftover namespaces.
-/// </summary>
+/// <summary>Tests simulated link latency, where network namespaces are permitted.</summary>
 public sealed class LinksTests
 {
-    [Theory]
-    [InlineData("dynchaos1", false)]
-    [InlineData("dynbench", false)]
-    [InlineData("dynbench12", false)]
-    [InlineData("dynbenchother-1", false)]
-    [InlineData("dynbench1-c", false)]
-    [InlineData("dynbench2147483647-1", true)]
-    public void A_namespace_is_a_leftover_once_its_process_has_exited(string name, bool isLeft) =>
-        Assert.Equal(isLeft && OperatingSystem.IsLinux(), OperatingSystem.IsLinux() && PlacesScenario.IsLeftover(name));
-
     [HostsFact]
     public async Task A_link_adds_its_configured_delay_in_each_direction()
     {

@@ -41,7 +41,7 @@ public sealed class ReadingTests
         Assert.Equal(["cold", "peers"], BenchCommand.Choose("peers, cold", out var error).Select(static s => s.Name));
         Assert.Null(error);
         Assert.Equal(
-            ["offsite-cost", "offsite-restore"], BenchCommand.Choose("offsite", out _).Select(static s => s.Name));
+            ["large-table", "large-bucket"], BenchCommand.Choose("large", out _).Select(static s => s.Name));
         BenchCommand.Choose("cold,colld", out error);
         Assert.Contains("colld", error, StringComparison.Ordinal);
         BenchCommand.Choose(",", out error);

@@ -7,13 +7,12 @@ using Dynamo.Chaos.Tables;
 namespace Dynamo.Bench.Loads;
 
 /// <summary>The HTTP and DynamoDB client of the scenarios, which costs less CPU time than an SDK.</summary>
-internal sealed partial class HttpCalls(
-    Uri[] nodes, CancellationToken cancel, int timeoutSeconds = 30, SocketsHttpHandler? handler = null) : IDisposable
+internal sealed partial class HttpCalls(Uri[] nodes, CancellationToken cancel, int timeoutSeconds = 30) : IDisposable
 {
     private const int MaxErrorLength = 200;
     private static readonly TimeSpan RetryFor = TimeSpan.FromMinutes(2), PollEvery = TimeSpan.FromMilliseconds(100);
 
-    private readonly HttpClient _http = new(handler ?? new() { UseProxy = false, UseCookies = false })
+    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false, UseCookies = false })
     {
         Timeout = TimeSpan.FromSeconds(timeoutSeconds),
     };

@@ -49,13 +49,10 @@ internal abstract class HttpWorkload
 }
 
 /// <summary>Consistent GetItem and PutItem on nodes without access keys.</summary>
-/// <param name="hasStream">Whether the table has a stream, and each item the attribute <see cref="Sent"/>.</param>
+/// <param name="hasStream">Whether the table has a stream, and each item the time of its write.</param>
 internal sealed class TableWorkload(bool hasStream) : HttpWorkload
 {
     public const string Table = "bench";
-
-    /// <summary>The attribute with the <see cref="Stopwatch"/> timestamp of an item's write.</summary>
-    public const string Sent = "sent";
 
     private const string Stream =
         """ "StreamSpecification":{"StreamEnabled":true,"StreamViewType":"NEW_AND_OLD_IMAGES"}, """;
@@ -140,7 +137,7 @@ internal sealed class TableWorkload(bool hasStream) : HttpWorkload
 
     private string Item(int item)
     {
-        var sent = hasStream ? $$""" "{{Sent}}":{"N":"{{Stopwatch.GetTimestamp()}}"},""" : "";
+        var sent = hasStream ? $$""" "sent":{"N":"{{Stopwatch.GetTimestamp()}}"},""" : "";
         var expires = DateTimeOffset.UtcNow.AddDays(1).ToUnixTimeSeconds();
         var indexed = HasFeatures ? $$""" "group":{"S":"g{{item % 1000}}"},"expires":{"N":"{{expires}}"},""" : "";
         return $$""" "Item":{ {{KeyOf(item)}},{{sent}}{{indexed}}"payload":{"S":"{{Value()}}"} }""";

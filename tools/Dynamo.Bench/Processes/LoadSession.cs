@@ -4,7 +4,7 @@ using Dynamo.Testing.Load;
 namespace Dynamo.Bench.Processes;
 
 /// <summary>A load generator that stays alive between loads, so that even short loads run warmed-up code.</summary>
-internal sealed class LoadSession(BenchEnvironment env, string name, ILoadTarget target, string[] command)
+internal sealed class LoadSession(BenchEnvironment env, string name, ServerGroup target, string[] command)
     : IAsyncDisposable
 {
     private static readonly TimeSpan MaxOverrun = TimeSpan.FromMinutes(3);

@@ -16,12 +16,12 @@ internal sealed class NodeFleet : ServerGroup
     private readonly NodeLauncher _nodes;
     private readonly int _initialMembers;
 
-    private NodeFleet(BenchEnvironment env, int founders, int nodes, string engine, Testbed? bed, Func<int, string>? zoneOf, string name)
+    private NodeFleet(BenchEnvironment env, int founders, int nodes, string engine, string name)
     {
         (_place, _initialMembers, Engine, _name) = (env, founders, engine, name);
         _folder = env.EmptyFolder();
-        _bed = bed ?? new Testbed(nodes);
-        _nodes = new NodeLauncher(_bed, Launch, TimeSpan.FromSeconds(30)) { ZoneOf = zoneOf };
+        _bed = new Testbed(nodes);
+        _nodes = new NodeLauncher(_bed, Launch, TimeSpan.FromSeconds(30));
     }
 
     /// <summary>The storage engine of the nodes that are started from now on.</summary>
@@ -48,15 +48,13 @@ internal sealed class NodeFleet : ServerGroup
     /// <param name="engine">The storage engine.</param>
     /// <param name="cancel">Cancels the wait.</param>
     /// <param name="more">The number of addresses to reserve for nodes that join later.</param>
-    /// <param name="bed">The network, which the caller disposes, or null for loopback.</param>
-    /// <param name="zoneOf">Returns an initial member's zone; null for no zones.</param>
     /// <param name="name">The cluster's name.</param>
     /// <param name="launcher">A command that precedes each node's own, or null for none.</param>
     public static Task<NodeFleet> Start(
-        BenchEnvironment env, int nodes, string engine, CancellationToken cancel, int more = 0, Testbed? bed = null, Func<int, string>? zoneOf = null,
+        BenchEnvironment env, int nodes, string engine, CancellationToken cancel, int more = 0,
         string name = "dynamo", IReadOnlyList<string>? launcher = null)
     {
-        var fleet = new NodeFleet(env, nodes, nodes + more, engine, bed, zoneOf, name) { Launcher = launcher ?? [] };
+        var fleet = new NodeFleet(env, nodes, nodes + more, engine, name) { Launcher = launcher ?? [] };
         return Started(fleet, () =>
         {
             for (var node = 0; node < nodes; node++) fleet.Start(node);

@@ -1,19 +1,21 @@
+using System.Diagnostics;
 using Dynamo.Chaos;
 
 namespace Dynamo.Bench.Processes;
 
 /// <summary>The processes of a cluster whose data is discarded after the benchmark.</summary>
-internal abstract class ServerGroup : ILoadTarget, IAsyncDisposable
+internal abstract class ServerGroup : IAsyncDisposable
 {
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan IdleInterval = TimeSpan.FromMilliseconds(250), IdleWait = TimeSpan.FromSeconds(5);
     private readonly List<ChildProcess> _processes = [];
 
-    /// <inheritdoc/>
+    /// <summary>The total CPU time of the running processes.</summary>
     public TimeSpan Processor => Processes.Aggregate(TimeSpan.Zero, static (sum, p) => sum + p.ProcessorTime);
 
     protected virtual IEnumerable<ChildProcess> Processes => _processes;
 
-    /// <inheritdoc/>
+    /// <summary>Throws a <see cref="BenchException"/> if a process has exited unexpectedly.</summary>
     public void CheckAlive()
     {
         if (Processes.FirstOrDefault(static p => p.HasCrashed) is { } lost) throw lost.Lost();
@@ -37,6 +39,22 @@ internal abstract class ServerGroup : ILoadTarget, IAsyncDisposable
             CheckAlive();
             return false;
         }
+    }
+
+    /// <summary>Waits up to five seconds until the servers have finished the work that a load left behind.</summary>
+    public async Task WhenIdle(CancellationToken cancel)
+    {
+        var began = Stopwatch.GetTimestamp();
+        while (await IsBusy(cancel))
+            if (Stopwatch.GetElapsedTime(began) > IdleWait) return;
+    }
+
+    /// <summary>Watches the servers briefly and returns whether they used more than a quarter of a core.</summary>
+    public async Task<bool> IsBusy(CancellationToken cancel)
+    {
+        var before = Processor;
+        await Task.Delay(IdleInterval, cancel);
+        return Processor - before > IdleInterval / 4;
     }
 
     public virtual async ValueTask DisposeAsync()

@@ -29,7 +29,8 @@ internal static class CompareScenario
                 var own = env.Within(name) with { Programs = env.Programs with { Node = node } };
                 var fleet = await NodeFleet.Start(own, env.Nodes, env.Engine, cancel, name: name);
                 fleets.Add(fleet);
-                string[] client = [.. Load.ClientOf(fleet), "--session", "true"];
+                string[] client =
+                    ["client-bench", "--contacts", fleet.Contacts, "--http", fleet.UrlOf(0), "--session", "true"];
                 subjects.Add((build, new LoadSession(own, name, fleet, client)));
             }
 

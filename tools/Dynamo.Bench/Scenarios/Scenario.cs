@@ -63,37 +63,9 @@ internal sealed record Scenario(
         {
             Schedule = RegionsScenario.Schedule,
         },
-        new("regions-peak", "a global table at its peak rate of writes", RegionLoadScenarios.Peak)
-        {
-            Schedule = RegionLoadScenarios.PeakSchedule,
-        },
-        new("regions-idle", "the CPU time of 100 global tables with few or no writes", RegionLoadScenarios.Idle)
-        {
-            Schedule = RegionLoadScenarios.IdleSchedule,
-        },
         RoutineScenario.Scenario,
-        new("dynamodb-queue", "Query for the head of a queue, behind its tombstones", QueueScenario.Round)
-        {
-            Schedule = Schedule.TableTasks,
-        },
-        new("dynamodb-triggers", "a trigger's throughput and delay, and idle triggers", TriggersScenario.Round)
-        {
-            Schedule = TriggersScenario.Schedule,
-        },
-        new("offsite-cost", "the CPU time of off-site backups at 200 writes/s", OffsiteScenario.Cost)
-        {
-            Schedule = Schedule.TableTasks,
-        },
-        new("offsite-restore", "an off-site restore, against loading the table", OffsiteScenario.Restore)
-        {
-            Schedule = Schedule.TableTasks,
-        },
         .. VectorScenarios.All,
         new("engines-recovery", "restart of a killed node, and conversion between engines", EnginesScenario.Recovery),
-        new("places-latency", "clients in each of three zones, which are 80 ms apart", PlacesScenario.Latency)
-        {
-            SkipReason = PlacesScenario.SkipReason,
-        },
         new("compare", "the --workloads on ordinary buckets, in this build and in others", CompareScenario.Round)
         {
             ComparesBuilds = true,
@@ -117,16 +89,11 @@ internal sealed record Scenario(
     public static readonly IReadOnlyList<Comparison> Comparisons =
     [
         RegionsScenario.Comparison,
-        .. RegionLoadScenarios.Comparisons,
         .. OverloadScenario.Comparisons,
-        TriggersScenario.Comparison,
         .. RoutineScenario.Comparisons,
-        .. OffsiteScenario.Comparisons,
-        QueueScenario.Comparison,
         .. ColdScenario.Comparisons,
         .. LargeScenario.Comparisons,
         CapacityScenario.Comparison,
-        .. VectorScenarios.Comparisons,
     ];
 
     /// <summary>The upper bounds in the report.</summary>
@@ -136,11 +103,8 @@ internal sealed record Scenario(
         .. ColdScenario.Limits,
         .. ResizeScenario.Limits,
         .. LargeScenario.Limits,
-        .. TriggersScenario.Limits,
         .. RegionsScenario.Limits,
-        RegionLoadScenarios.Limit,
         .. RoutineScenario.Limits,
-        QueueScenario.Limit,
         .. OverloadScenario.Limits,
         VectorScenarios.Limit,
         PeersTablesScenario.Limit,

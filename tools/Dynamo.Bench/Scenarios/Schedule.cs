@@ -13,9 +13,6 @@ internal sealed record Schedule(int Rounds, int Turns, int Seconds, int WarmUp)
     /// <summary>The schedule of scenarios that spend minutes on starting and filling their clusters.</summary>
     public static readonly Schedule SingleRound = new(Rounds: 1, Turns: 3, Seconds: 3, WarmUp: 25);
 
-    /// <summary>The schedule of scenarios that time a table's background work.</summary>
-    public static readonly Schedule TableTasks = new(Rounds: 1, Turns: 3, Seconds: 4, WarmUp: 60);
-
     /// <summary>Returns the schedule that all scenarios share, or the standard one if they differ.</summary>
     public static Schedule For(IEnumerable<Scenario> scenarios) =>
         scenarios.Select(static s => s.Schedule).Distinct().ToList() is [var shared] ? shared : Standard;

@@ -15,15 +15,8 @@ internal static class Leftovers
         if (!OperatingSystem.IsLinux()) return;
         foreach (var process in ProcessesOver(root)) Kernel.Signal(process, Kernel.SigKill);
         foreach (var mount in Mounts().Where(m => m.StartsWith(root + "/", StringComparison.Ordinal))) Shell.Try("umount", "-l", mount);
-        RemoveNamespaces(name => name.StartsWith(prefix, StringComparison.Ordinal));
-    }
-
-    /// <summary>Removes namespaces with the processes in them.</summary>
-    /// <param name="isLeft">Selects the namespaces to remove by name.</param>
-    public static void RemoveNamespaces(Predicate<string> isLeft)
-    {
-        if (!OperatingSystem.IsLinux() || !Directory.Exists(Namespaces)) return;
-        foreach (var name in Directory.GetFiles(Namespaces).Select(static path => Path.GetFileName(path)).Where(name => isLeft(name)))
+        if (!Directory.Exists(Namespaces)) return;
+        foreach (var name in Directory.GetFiles(Namespaces, $"{prefix}*").Select(static path => Path.GetFileName(path)))
         {
             if (Shell.Try(out var inside, "ip", "netns", "pids", name) is null)
                 foreach (var line in inside.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))

@@ -28,14 +28,8 @@ internal sealed class RegionsScenario(
 
     public static IEnumerable<Limit> Limits => [new(Lag, Sample.P99, 1000), new(CatchUp, Seconds, 60)];
 
-    public static IAsyncEnumerable<Sample> Round(BenchEnvironment env, CancellationToken cancel) => InTwoRegions(
-        env, (east, west, http, cut) => new RegionsScenario(env, east, west, http, cancel).Run(cut), cancel);
-
-    /// <summary>Runs a scenario with the east, the west, a client of the east, and a switch to cut the link.</summary>
-    public static async IAsyncEnumerable<Sample> InTwoRegions(
-        BenchEnvironment env,
-        Func<NodeFleet, NodeFleet, HttpCalls, Action<bool>, IAsyncEnumerable<Sample>> run,
-        [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Round(
+        BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
         using DelayProxy toEast = new(OneWay), toWest = new(OneWay);
         await using var east = await Start("east", "west", toWest);
@@ -43,8 +37,8 @@ internal sealed class RegionsScenario(
         _ = toEast.Forward(new Uri(east.DynamoDbUrlOf(0)).Port);
         _ = toWest.Forward(new Uri(west.DynamoDbUrlOf(0)).Port);
         using var http = new HttpCalls(east.TableNodes, cancel, timeoutSeconds: 15);
-        await foreach (var sample in run(east, west, http, isCut => toEast.IsCut = toWest.IsCut = isCut))
-            yield return sample;
+        var scenario = new RegionsScenario(env, east, west, http, cancel);
+        await foreach (var sample in scenario.Run(isCut => toEast.IsCut = toWest.IsCut = isCut)) yield return sample;
 
         Task<NodeFleet> Start(string name, string peer, DelayProxy toPeer)
         {

@@ -13,9 +13,9 @@ internal sealed class RoutineScenario(BenchEnvironment env, NodeFleet fleet, Htt
     private const string Prefix = "routine ", Loading = "load", IdleIndex = "idle-index", Seconds = "seconds";
     private const string Source = $"'TableName':'{TableWorkload.Table}'", Restored = "'TableName':'restored'";
 
-    /// <summary>The operations in their order. A delete needs the table of the restore.</summary>
+    /// <summary>The operations in their order. A delete needs restore, and offsite-restore needs offsite.</summary>
     public static readonly IReadOnlyList<string> Operations =
-        ["backup", "restore", "delete", "export", "repair", "offsite", "index", IdleIndex];
+        ["backup", "restore", "delete", "export", "repair", "offsite", "offsite-restore", "index", IdleIndex];
 
     public static readonly Scenario Scenario =
         new("routine", "backups, restores, exports, repairs and backfills beside 500 requests a second", Round)
@@ -46,7 +46,10 @@ internal sealed class RoutineScenario(BenchEnvironment env, NodeFleet fleet, Htt
     private static async IAsyncEnumerable<Sample> Round(
         BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
-        await using var fleet = await OffsiteScenario.Start(env, cancel);
+        string[] settings = [.. env.NodeSettings, $"dynamo.offsite.location={OffsiteOf(env)}"];
+        await using var fleet = await NodeFleet.Start(
+            env with { ServesDynamoDb = true, NodeSettings = settings }, env.Nodes, env.Engine, cancel);
+        Directory.CreateDirectory(OffsiteOf(env));
         using var calls = new HttpCalls(fleet.TableNodes, cancel);
         var (steps, table) = (new RoutineScenario(env, fleet, calls, cancel), TableWorkload.Full);
         await table.Create(calls);
@@ -69,6 +72,8 @@ internal sealed class RoutineScenario(BenchEnvironment env, NodeFleet fleet, Htt
         await steps.Finish(IdleIndex);
     }
 
+    private static string OffsiteOf(BenchEnvironment env) => Path.Combine(env.Data, "offsite");
+
     private Task Run(string operation) => operation switch
     {
         "backup" => Tool("backup", "--all", "--to", Path.Combine(env.Data, operation)),
@@ -77,6 +82,8 @@ internal sealed class RoutineScenario(BenchEnvironment env, NodeFleet fleet, Htt
         "export" => Tool("export", "--table", TableWorkload.Table, "--to", Path.Combine(env.Data, operation)),
         "repair" => Tool("repair"),
         "offsite" => TakeBase(),
+        "offsite-restore" =>
+            Tool("offsite", "restore", "--from", OffsiteOf(env), "--table", TableWorkload.Table, "--as", "archived"),
         _ => AddIndex(operation),
     };
 
@@ -85,6 +92,7 @@ internal sealed class RoutineScenario(BenchEnvironment env, NodeFleet fleet, Htt
     {
         "restore" => calls.CheckCount(Restored, Items),
         "offsite" => Tool("offsite", "stop"),
+        "offsite-restore" => calls.CheckCount("'TableName':'archived'", Items),
         "index" or IdleIndex => calls.CheckCount($"{Source},'IndexName':'{operation}'", Items),
         _ => Task.CompletedTask,
     };
@@ -126,7 +134,12 @@ internal sealed class RoutineScenario(BenchEnvironment env, NodeFleet fleet, Htt
         await calls.UntilActive(TableWorkload.Table);
     }
 
-    private Task Tool(params string[] line) => OffsiteScenario.Tool(env, fleet, line);
+    private async Task Tool(params string[] line)
+    {
+        await using var tool = ChildProcess.Start(
+            line[0], env, [env.Programs.Tool, .. line, "--url", fleet.UrlOf(0)], isQuiet: true);
+        if (await tool.Exited.WaitAsync(cancel) != 0) throw tool.Lost();
+    }
 
     private async Task<(string, double)[]> Time(Func<Task> work)
     {

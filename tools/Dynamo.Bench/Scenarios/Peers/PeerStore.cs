@@ -17,7 +17,7 @@ internal sealed class PeerStore : IAsyncDisposable
     private string[] _routes = [""];
     private string _route = "";
 
-    private PeerStore(BenchEnvironment env, string name, ILoadTarget servers, Func<ValueTask> stop, string[] client)
+    private PeerStore(BenchEnvironment env, string name, ServerGroup servers, Func<ValueTask> stop, string[] client)
     {
         (_env, Name, Servers, _stopServers) = (env, name, servers, stop);
         _session = new LoadSession(env, name, servers, ["peers", .. client]);
@@ -27,7 +27,7 @@ internal sealed class PeerStore : IAsyncDisposable
     public string Name { get; }
 
     /// <summary>The server processes.</summary>
-    public ILoadTarget Servers { get; }
+    public ServerGroup Servers { get; }
 
     /// <summary>Whether the store is a build of Dynamo.Akka.</summary>
     public bool IsDynamo => Servers is NodeFleet;

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Dynamo.Bench.Figures;
 using Dynamo.Bench.Loads;
@@ -11,52 +10,23 @@ namespace Dynamo.Bench.Scenarios.Vectors;
 /// <summary>Measures the searches of a vector index by cosine.</summary>
 internal static class VectorScenarios
 {
-    private const string Load = "vector load", Search = "vector search", Neighbour = "next to searches";
+    private const string Search = "vector search", Neighbour = "next to searches";
     private const int Searchers = 32;
 
-    public static IEnumerable<Scenario> All => new Scenario[]
-    {
-        new("vectors-pgvector", "one node beside pgvector, on 200,000 --vectors", BesidePgvector)
+    public static IEnumerable<Scenario> All =>
+    [
+        new("vectors-neighbour", "a table's latency next to searches of 50,000 --vectors", NextToSearches)
         {
-            SkipReason = PostgresCluster.SkipReason,
+            Schedule = new(Rounds: 1, Turns: 1, Seconds: 20, WarmUp: 20),
         },
-        new("vectors-neighbour", "a table's latency next to searches of 50,000 --vectors", NextToSearches),
-    }.Select(static scenario => scenario with { Schedule = new(Rounds: 1, Turns: 1, Seconds: 20, WarmUp: 20) })
-        .Append(new("vectors-compare", "searches of 20,000 --vectors, beside another build", Compare)
+        new("vectors-compare", "searches of 20,000 --vectors, beside another build", Compare)
         {
             ComparesBuilds = true,
             Schedule = Schedule.SingleRound,
-        });
-
-    public static IEnumerable<Comparison> Comparisons =>
-    [
-        new(Pgvector.Exact, Search, Sample.P50, Goal.AtLeast(8)),
-        new(Search, Pgvector.Hnsw, Sample.P50),
-        new(Load, Pgvector.Load, "seconds", Goal.AtMost(1)),
+        },
     ];
 
     public static Limit Limit => new(Neighbour, Sample.P999, 300);
-
-    private static async IAsyncEnumerable<Sample> BesidePgvector(
-        BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
-    {
-        var set = Read(env, 200_000);
-        var expected = set.Nearest();
-        await using (var fleet = await Start(env, 1, cancel))
-        {
-            using var calls = new HttpCalls(fleet.TableNodes, cancel);
-            var table = new VectorTable(fleet, calls, set);
-            yield return await table.Load(Load);
-            yield return new Sample("first vector search", ("ms", (await table.SearchAll())[0].Milliseconds));
-            for (var clock = Stopwatch.StartNew(); clock.Elapsed.TotalSeconds < env.WarmUp;)
-                await table.SearchAll();
-            var cpu = fleet.Processor;
-            yield return SearchResult.Summarize(Search, await table.SearchAll(), expected)
-                .With((Sample.NodesMicroseconds, (fleet.Processor - cpu).TotalMicroseconds / expected.Length));
-        }
-
-        await foreach (var sample in Pgvector.Measure(env, set, expected, cancel)) yield return sample;
-    }
 
     private static async IAsyncEnumerable<Sample> Compare(
         BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
@@ -69,7 +39,7 @@ internal static class VectorScenarios
             foreach (var (build, program) in env.OtherBuilds.Prepend(env.Programs.Node).Index())
             {
                 var own = env.Within($"build{build}") with { Programs = env.Programs with { Node = program } };
-                var fleet = await Start(own, env.Nodes, cancel);
+                var fleet = await Start(own, cancel);
                 var calls = new HttpCalls(fleet.TableNodes, cancel);
                 var prefix = build switch { 0 => "", 1 => Comparison.Beside, _ => $"{Comparison.Beside}{build} " };
                 subjects.Add((prefix + Search, fleet, calls, new VectorTable(fleet, calls, set)));
@@ -102,7 +72,7 @@ internal static class VectorScenarios
         BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
         var set = Read(env, 50_000, HardestNoise);
-        await using var fleet = await Start(env, env.Nodes, cancel);
+        await using var fleet = await Start(env, cancel);
         using var calls = new HttpCalls(fleet.TableNodes, cancel);
         var (table, other) = (new VectorTable(fleet, calls, set), new TableWorkload(hasStream: false));
         yield return await table.Load("replicated vector load");
@@ -132,6 +102,6 @@ internal static class VectorScenarios
         ("timed_out", searches.Errors.Where(static error => error.Key is ['5', '0', '3', ..] or "client timeout")
             .Sum(static error => error.Value)));
 
-    private static Task<NodeFleet> Start(BenchEnvironment env, int nodes, CancellationToken cancel) =>
-        NodeFleet.Start(env with { ServesDynamoDb = true }, nodes, env.Engine, cancel);
+    private static Task<NodeFleet> Start(BenchEnvironment env, CancellationToken cancel) =>
+        NodeFleet.Start(env with { ServesDynamoDb = true }, env.Nodes, env.Engine, cancel);
 }
