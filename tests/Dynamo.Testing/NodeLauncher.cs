@@ -15,9 +15,6 @@ public sealed class NodeLauncher(NodeHosts hosts, Func<int, string[], LaunchedPr
     /// <summary>A client that connects from the clients' network.</summary>
     public HttpClient Http { get; } = new(hosts.HttpHandler()) { Timeout = httpTimeout };
 
-    /// <summary>Returns the zone of an initial member; null for a cluster without zones.</summary>
-    public Func<int, string>? ZoneOf { get; init; }
-
     /// <summary>The latest process of each node that has been started.</summary>
     public IEnumerable<LaunchedProcess> Processes => _processes.Values;
 
@@ -104,11 +101,5 @@ public sealed class NodeLauncher(NodeHosts hosts, Func<int, string[], LaunchedPr
         Http.Dispose();
     }
 
-    private string MemberOf(int node)
-    {
-        var (name, host, port) = (NodeHosts.NameOf(node), hosts.Host(node), hosts.RemotePort(node));
-        return ZoneOf is null
-            ? $"\"{name}@{host}:{port}\""
-            : $$"""{name="{{name}}",host="{{host}}",port={{port}},zone="{{ZoneOf(node)}}"}""";
-    }
+    private string MemberOf(int node) => $"\"{NodeHosts.NameOf(node)}@{hosts.Host(node)}:{hosts.RemotePort(node)}\"";
 }

@@ -11,41 +11,21 @@ namespace Dynamo.Actors.Benchmarks;
 /// <summary>A measured load through <see cref="DynamoClient"/>.</summary>
 internal static class ClientBench
 {
-    public const string Usage = "client-bench --contacts HOST:PORT,... [--http URL] [--bucket bench] [--host 127.0.0.1] "
-        + "[--elements 0: sets of so many are read instead of values] [--extra index: values have two index fields] "
-        + "[--session true: runs a load for each line of input]";
+    public const string Usage = "client-bench --contacts HOST:PORT,... [--http URL] [--bucket bench] [--host 127.0.0.1]";
 
     public static async Task<int> Run(Arguments arguments)
     {
         await using var connected = new ConnectedClient(
-            new DynamoClientOptions { Contacts = arguments.List("--contacts") }, "127.0.0.1");
-        var client = connected.Client;
-        Dictionary<string, (BenchKeys, BenchValues)> buckets = [];
-        if (arguments.Text("--session", "false") == "true") return await Session.Serve(Measure);
-        Console.WriteLine((await Measure(arguments)).ToJson());
+            new DynamoClientOptions { Contacts = arguments.List("--contacts") }, arguments.Text("--host", "127.0.0.1"));
+        var (plan, bucket) = (LoadPlan.Read(arguments), arguments.Text("--bucket", "bench"));
+
+        // Puts without a context are concurrent, so siblings would accumulate unless they are disabled.
+        if (arguments.Has("--http")) await DisableSiblings(arguments.Text("--http"), bucket);
+        Console.WriteLine((await Drive(connected.Client, plan, bucket)).ToJson());
         return 0;
-
-        async Task<LoadReport> Measure(Arguments options)
-        {
-            var (plan, bucket) = (LoadPlan.Read(options), options.Text("--bucket", "bench"));
-            var isNew = buckets.TryAdd(bucket, (BenchKeys.Read(options, bucket), BenchValues.Read(options)));
-            var (keys, values) = buckets[bucket];
-            if (keys.Elements > 0)
-            {
-                if (plan.Loads) await keys.Fill(client, plan.Keys);
-                plan = plan with { Loads = false };
-            }
-            else if (isNew && arguments.Has("--http"))
-            {
-                // Puts without a context are concurrent, so siblings would accumulate unless they are disabled.
-                await DisableSiblings(arguments.Text("--http"), bucket);
-            }
-
-            return await Drive(client, plan, keys, values);
-        }
     }
 
-    private static async Task<LoadReport> Drive(DynamoClient client, LoadPlan plan, BenchKeys keys, BenchValues values)
+    private static async Task<LoadReport> Drive(DynamoClient client, LoadPlan plan, string bucket)
     {
         // Varied bytes cannot be compressed.
         var body = new byte[plan.ValueBytes];
@@ -65,15 +45,16 @@ internal static class ClientBench
 
         async Task<string?> Send(BenchOperation step, long key, int worker)
         {
+            var name = Key.Of(bucket, $"k{key}");
             ReadOnlyMemory<byte> context = default;
             if (step != BenchOperation.Put)
             {
-                var read = (await client.Get(keys.At(key))).Outcome;
+                var read = (await client.Get(name)).Outcome;
                 if (step == BenchOperation.Get || !read.IsSuccess) return ErrorOf(read);
                 if (read is Found found) context = found.Context;
             }
 
-            return ErrorOf((await client.Put(keys.At(key), values.Of(key, body), context)).Outcome);
+            return ErrorOf((await client.Put(name, new Value { Body = body }, context)).Outcome);
         }
     }
 

@@ -27,7 +27,7 @@ internal sealed class BenchCommand : RootCommand
         Examples:
           ./build.sh bench --quick --keys 1000                    one short round, to see that everything runs
           ./build.sh bench --only peers-tables --beside OLD/Dynamo.Node.dll
-          ./build.sh bench --only compare --beside OLD/Dynamo.Node.dll --rounds 1 --seconds 3 --turns 20
+          ./build.sh bench --only peers --stores dynamo --beside OLD/Dynamo.Node.dll --turns 20
           ./build.sh bench --only peers --rounds 3 --turns 1 --seconds 8 --chart peers.svg
           ./build.sh bench --only availability --targets table,etcd --events none,freeze
           ./build.sh bench --only large-table --keys 10000000 --value-bytes 20 --steps restart,rebuild
@@ -82,22 +82,15 @@ internal sealed class BenchCommand : RootCommand
         HelpName = "FILE",
     };
 
-    private readonly Option<string?> _workloads = new("--workloads")
-    {
-        Description = $"Comma-separated workloads for compare, or all. Default: {CompareWorkload.Mixed}. "
-            + $"Available: {string.Join(", ", CompareWorkload.All.Select(static w => w.Name))}.",
-        HelpName = "LIST",
-    };
-
     private readonly Option<string> _engine = new Option<string>("--engine")
     {
-        Description = "Storage engine for compare, availability and the scenarios of tables.",
+        Description = "Storage engine for availability and the scenarios of tables.",
         DefaultValueFactory = static _ => "sqlite",
     }.AcceptOnlyFromAmong("sqlite", "memory", EnginesScenario.Persistence);
 
     private readonly Option<int> _nodes = new("--nodes")
     {
-        Description = "Nodes per cluster for compare, availability and the scenarios of tables: 3 to 12.",
+        Description = "Nodes per cluster for availability and the scenarios of tables: 3 to 12.",
         DefaultValueFactory = static _ => 3,
         HelpName = "N",
     };
@@ -158,7 +151,7 @@ internal sealed class BenchCommand : RootCommand
         Option[] options =
         [
             _rounds, _quick, _only, _seconds, _warmUp, _turns, _json, _out, _chart, _data, _beside,
-            _workloads, _engine, _nodes, _stores, _rows, _events, _targets, _keys, _node, _load, _tool,
+            _engine, _nodes, _stores, _rows, _events, _targets, _keys, _node, _load, _tool,
             _steps, _valueBytes, _partitions, _rate, _vectors, _operations,
         ];
         foreach (var option in options) Add(option);
@@ -204,10 +197,8 @@ internal sealed class BenchCommand : RootCommand
     {
         if (builds.FirstOrDefault(static build => !File.Exists(build)) is { } missing)
             return $"{missing} does not exist; --beside requires the Dynamo.Node.dll of a build.";
-        if (builds.Length == 0 && scenarios.Any(static s => s.RequiresOtherBuild))
-            return "The compare scenario requires --beside with the Dynamo.Node.dll of another build.";
         return builds.Length > 1 && !scenarios.All(static s => s.ComparesBuilds)
-            ? "--beside can be repeated only with compare, peers, peers-tables and vectors-compare."
+            ? "--beside can be repeated only with peers, peers-tables and vectors-compare."
             : null;
     }
 
@@ -236,9 +227,8 @@ internal sealed class BenchCommand : RootCommand
             return UsageError("No programs to measure were specified; start this with ./build.sh bench.");
         string[] otherBuilds = [.. (parse.GetValue(_beside) ?? []).Select(static path => Path.GetFullPath(path))];
         error ??= CheckOtherBuilds(otherBuilds, scenarios);
-        var workloads = CompareWorkload.Choose(parse.GetValue(_workloads), out var workloadError);
         var chart = parse.GetValue(_chart);
-        error ??= workloadError ?? CheckChart(chart, scenarios) ?? _stores.Check(parse) ?? _rows.Check(parse);
+        error ??= CheckChart(chart, scenarios) ?? _stores.Check(parse) ?? _rows.Check(parse);
         error ??= _events.Check(parse) ?? _targets.Check(parse) ?? _operations.Check(parse);
         var large = new LargeOptions(
             _steps.Selected(parse), parse.GetValue(_valueBytes), parse.GetValue(_partitions), parse.GetValue(_rate));
@@ -271,7 +261,6 @@ internal sealed class BenchCommand : RootCommand
             Targets = _targets.Selected(parse),
             Engine = parse.GetRequiredValue(_engine),
             Nodes = nodes,
-            Workloads = [.. workloads.Select(workload => workload.WithKeys(keys))],
         };
         var isJson = parse.GetValue(_json);
         try

@@ -1,4 +1,3 @@
-using Dynamo.Bench.Scenarios;
 using Dynamo.Bench.Scenarios.Large;
 
 namespace Dynamo.Bench;
@@ -55,9 +54,6 @@ internal sealed record BenchEnvironment
 
     /// <summary>The fvecs file of the vector scenarios, or null.</summary>
     public string? Vectors { get; init; }
-
-    /// <summary>The workloads of the compare scenario.</summary>
-    public IReadOnlyList<CompareWorkload> Workloads { get; init; } = [];
 
     /// <summary>The storage engine, in the scenarios that let the user choose it.</summary>
     public string Engine { get; init; } = "sqlite";

@@ -46,7 +46,6 @@ internal sealed class BenchRun(BenchEnvironment env, IReadOnlyList<Scenario> sce
 
         if (Directory.Exists(env.Data)) Directory.Delete(env.Data, recursive: true);
         List<Comparison> comparisons = [.. Scenario.Comparisons];
-        comparisons.AddRange(CompareScenario.Comparisons(env.Workloads, env.OtherBuilds.Count));
         comparisons.AddRange(PeersTablesScenario.Comparisons(env.OtherBuilds.Count));
         comparisons.AddRange(PeersScenario.Comparisons(env.OtherBuilds.Count));
         if (versions.Count > 1) comparisons.AddRange(Comparison.OfVersions(measured));

@@ -20,9 +20,6 @@ internal sealed record Scenario(
     /// <summary>Whether the scenario starts the --beside builds itself, instead of being repeated for them.</summary>
     public bool ComparesBuilds { get; init; }
 
-    /// <summary>Whether the scenario has nothing to measure without a --beside build.</summary>
-    public bool RequiresOtherBuild { get; init; }
-
     /// <summary>An optional check that returns one message for each part of the scenario that cannot run.</summary>
     public Func<BenchEnvironment, IEnumerable<string>>? SkippedParts { get; init; }
 
@@ -66,11 +63,6 @@ internal sealed record Scenario(
         RoutineScenario.Scenario,
         .. VectorScenarios.All,
         new("engines-recovery", "restart of a killed node, and conversion between engines", EnginesScenario.Recovery),
-        new("compare", "the --workloads on ordinary buckets, in this build and in others", CompareScenario.Round)
-        {
-            ComparesBuilds = true,
-            RequiresOtherBuild = true,
-        },
         new("peers", "an ordinary bucket's throughput and p99, beside etcd, MongoDB and Valkey", PeersScenario.Round)
         {
             ComparesBuilds = true,

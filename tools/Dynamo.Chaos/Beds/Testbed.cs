@@ -32,9 +32,6 @@ internal sealed class NamespaceTestbed : Testbed
 
     private string Clients => _names[^1];
 
-    /// <summary>The address of the clients.</summary>
-    public string ClientHost => $"{Network}.{_names.Length}";
-
     /// <summary>Creates the namespaces, or returns null if they are unsupported or not permitted.</summary>
     /// <param name="prefix">The prefix of the namespace names, unique among concurrent users of the machine.</param>
     /// <param name="nodes">The maximum number of nodes.</param>

@@ -30,7 +30,7 @@ internal static class PeersScenario
         new(SampleName(GetsOfOne, Ours), SampleName(Gets, Valkey), Sample.OpsPerSecond, Goal.AtLeast(0.8)),
         .. from build in Enumerable.Range(1, otherBuilds)
            from row in Rows.Append(GetsOfOne)
-           from figure in (string[])[Sample.OpsPerSecond, Sample.P99]
+           from figure in (string[])[Sample.OpsPerSecond, Sample.P99, Sample.NodesMicroseconds]
            select Ratio(row, Beside(build), figure),
     ];
 

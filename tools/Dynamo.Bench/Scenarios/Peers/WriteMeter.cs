@@ -17,7 +17,7 @@ internal sealed class WriteMeter(BlockDevice device, NodeFleet fleet)
     public const string DeferredKilobytesPerPut = "deferred_kb_per_put_and_replica";
 
     /// <summary>The time without writes after which a Dynamo.Akka node has begun to checkpoint its log.</summary>
-    public static readonly TimeSpan IdleCheckpointDelay = TimeSpan.FromSeconds(11);
+    private static readonly TimeSpan IdleCheckpointDelay = TimeSpan.FromSeconds(11);
 
     private const int Replicas = 3;
     private const long QuietBytes = 256 << 10;
