@@ -112,7 +112,11 @@ public sealed class RowCacheTests
             bytes += body.Length;
         }
 
-        for (var i = 0; i < rows.Count; i++) Assert.Equal((rows[i].Floor, true), (cache.Read(At(i))!.Value.Floor, cache.Read(At(i))!.Value.Body.AsSpan().SequenceEqual(rows[i].Body)));
+        for (var i = 0; i < rows.Count; i++)
+        {
+            var read = cache.Read(At(i))!.Value;
+            Assert.Equal((rows[i].Floor, true), (read.Floor, read.Body.AsSpan().SequenceEqual(rows[i].Body)));
+        }
     }
 
     // Compared with a dictionary that evicts nothing: the cache may miss a row, but must never return a stale one.

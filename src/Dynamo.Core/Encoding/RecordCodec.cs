@@ -415,7 +415,7 @@ public static partial class RecordCodec
         return OfBytes(to.ToArray());
     }
 
-    /// <summary>Encodes the version metadata of a consistent row without an intent or changes; otherwise null.</summary>
+    /// <summary>Encodes the version metadata of a consistent row without an intent or changes, or null.</summary>
     internal static byte[]? OutlineOfConsistent(ReadOnlySpan<byte> record, WireWriter scratch)
     {
         if (HasIntent(record) || HasChanges(record) || OnlyDotOf(record) is not { Generation: 0 }) return null;

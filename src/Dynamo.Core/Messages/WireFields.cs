@@ -53,8 +53,10 @@ internal static partial class WireFields
     /// <summary>Reads elements of any size. The array grows as they arrive, so a false count costs no memory.</summary>
     public static ImmutableArray<T> Page<T>(this ref WireReader from, ReadField<T> read, int maxCount = MaxListed)
     {
+        var left = from.Count(maxCount);
+        if (left == 0) return [];
         var elements = ImmutableArray.CreateBuilder<T>();
-        for (var left = from.Count(maxCount); left > 0 && !from.Failed; left--) elements.Add(read(ref from));
+        for (; left > 0 && !from.Failed; left--) elements.Add(read(ref from));
         return elements.DrainToImmutable();
     }
 

@@ -26,6 +26,9 @@ public sealed partial class Key : IEquatable<Key>, IComparable<Key>
     private readonly byte[] _bucketUtf8;
     private readonly byte[] _name;
 
+    // The alignment of a 128-bit field would add 24 bytes to every key.
+    private readonly ulong _positionHigh, _positionLow;
+
     private Key(string bucket, byte[] bucketUtf8, byte[] name)
         : this(bucket, bucketUtf8, name, Hash(bucketUtf8, name))
     {
@@ -36,7 +39,7 @@ public sealed partial class Key : IEquatable<Key>, IComparable<Key>
         Bucket = bucket;
         _bucketUtf8 = bucketUtf8;
         _name = name;
-        Position = position;
+        (_positionHigh, _positionLow) = ((ulong)(position.Value >> 64), (ulong)position.Value);
     }
 
     /// <summary>The bucket, 1..255 bytes of UTF-8. See <see cref="TypedBucket"/> for typed buckets.</summary>
@@ -49,7 +52,7 @@ public sealed partial class Key : IEquatable<Key>, IComparable<Key>
     public ReadOnlySpan<byte> Name => _name;
 
     /// <summary>The key's position on the ring.</summary>
-    public Token Position { get; }
+    public Token Position => new(new UInt128(_positionHigh, _positionLow));
 
     /// <summary>The key as text; bytes that are not UTF-8 appear as U+FFFD.</summary>
     public string NameText => Encoding.UTF8.GetString(_name);

@@ -176,7 +176,8 @@ public static partial class TypedBucket
 
     private static TypeNames NamesOf(ReadOnlySpan<char> type)
     {
-        ref var slot = ref RecentTypes[(type.IsEmpty ? 0 : (type.Length * 7) + type[0] + type[^1]) % RecentTypes.Length];
+        var hash = type.IsEmpty ? 0 : (type.Length * 7) + type[0] + type[^1];
+        ref var slot = ref RecentTypes[hash % RecentTypes.Length];
         if (slot is { } known && type.SequenceEqual(known.Type)) return known;
         var names = new TypeNames(type.ToString(), $"{Mark}{type}{Mark}", $"{Mark}{type}{Mark}{Mark}");
         return type.Length <= MaxSentTypeBytes ? slot = names : names;

@@ -52,7 +52,8 @@ internal sealed class Parcel
         var number = BinaryPrimitives.ReadInt64LittleEndian(token[SecretBytes..]);
         ref var slot = ref Deposited[number % Deposited.Length];
         var parcel = Volatile.Read(ref slot);
-        return parcel?._number == number && Interlocked.CompareExchange(ref slot, null, parcel) == parcel ? parcel : null;
+        if (parcel?._number != number) return null;
+        return Interlocked.CompareExchange(ref slot, null, parcel) == parcel ? parcel : null;
     }
 
     /// <summary>Returns a token for <see cref="Claim"/>, or null if too many are unclaimed.</summary>

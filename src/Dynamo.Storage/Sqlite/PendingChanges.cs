@@ -15,6 +15,9 @@ internal sealed class PendingChanges<TRow>
     private volatile ConcurrentDictionary<TRow, Pending> _newest = new();
     private int _count, _peakCount;
 
+    /// <summary>Whether no row has a pending change. A row is counted before a read can see it.</summary>
+    public bool IsEmpty => Volatile.Read(ref _count) == 0;
+
     /// <summary>The newest pending change of a row; null when all is settled.</summary>
     public Pending? Newest(TRow row) => _newest.GetValueOrDefault(row);
 
@@ -24,8 +27,8 @@ internal sealed class PendingChanges<TRow>
     public Pending Push(TRow row, long write, StoreChange change)
     {
         var latest = new Pending(write, change, Newest(row));
-        _newest[row] = latest;
         if (latest.Older is null) _peakCount = Math.Max(_peakCount, ++_count);
+        _newest[row] = latest;
         return latest;
     }
 

@@ -187,7 +187,7 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
         if (prefetched?.Find(row, mayBeOutline: longerThan == 0) is { } known) return known;
 
         // ReadRow is a separate method so that its closure is not allocated on a cache hit.
-        var read = Volatile.Read(ref _disposed) == 0 && _cache.Read(row, mayOmitValue: longerThan == 0) is { } cached
+        var read = Volatile.Read(ref _disposed) == 0 && _cache.Read(row, longerThan == 0) is { } cached
             ? new StoreRead(StoreReadStatus.Found, cached.Stored()) { IsOutline = cached.IsOutline }
             : ReadRow(row, longerThan);
         prefetched?.Add(row, read);
@@ -326,7 +326,7 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
         var range = new KeyRange(null, after);
         var pending = PendingRecords(partition, range);
         var (wanted, skipped) = ((long)limit + pending.Count + spareKeys, 0);
-        var logged = _memtable.Keys(partition, range, wanted).ConvertAll(static row => (row.Key, (StoredRecord?)null));
+        var logged = _memtable.UnreadRows(partition, range, wanted);
         var page = ScanRecords((reader, corrupt) =>
         {
             var stored = reader.Records(partition, after, metadataOnly, corrupt)
@@ -359,7 +359,8 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
     }
 
     private List<(Key Key, Pending Pending)> PendingRecords(PartitionId partition, KeyRange range) =>
-        MergedPage.Select(_overlay.Records, row => row.Partition == partition ? row.Key : null, range);
+        _overlay.Records.IsEmpty ? []
+        : MergedPage.Select(_overlay.Records, row => row.Partition == partition ? row.Key : null, range);
 
     private T Query<T>(Func<ReaderConnection, T> read)
     {

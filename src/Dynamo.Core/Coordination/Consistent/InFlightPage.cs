@@ -10,11 +10,14 @@ internal abstract class InFlightPage(
     // These bound the work for a range of tombstones, and the rounds that one request has in flight.
     private const int MaxRepeatedScans = 7, MaxParallelReads = 32;
 
+    private const int FirstCapacity = 16;
+
     private int _repeatedScans;
 
     public override bool IsReadOnly => true;
 
-    protected ImmutableArray<KeyedValue>.Builder Items { get; } = ImmutableArray.CreateBuilder<KeyedValue>();
+    protected ImmutableArray<KeyedValue>.Builder Items { get; } =
+        ImmutableArray.CreateBuilder<KeyedValue>(Math.Clamp(limit, 0, FirstCapacity));
 
     /// <summary>The approximate size of <see cref="Items"/> in bytes.</summary>
     protected long ItemBytes { get; private set; }

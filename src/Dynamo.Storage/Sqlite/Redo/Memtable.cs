@@ -87,11 +87,15 @@ internal sealed class Memtable
 
     /// <summary>Returns the first keys of a range, and whether they are deleted.</summary>
     public List<(Key Key, bool IsDeleted)> Keys(PartitionId partition, KeyRange range, long limit) =>
-        CollectKeys(limit, last => _rows.In(partition, last is null ? range : range with { After = last, Start = last }));
+        Keys(partition, range, limit, static isDeleted => isDeleted);
+
+    /// <summary>Returns the first keys of a range as the rows of a scan, whose records are yet to be read.</summary>
+    public List<(Key Key, StoredRecord? Stored)> UnreadRows(PartitionId partition, KeyRange range, long limit) =>
+        Keys(partition, range, limit, static StoredRecord? (_) => null);
 
     /// <summary>Returns the keys that precede a key in its bucket, in descending order.</summary>
     public List<(Key Key, bool IsDeleted)> KeysBefore(PartitionId partition, Key before, long limit) =>
-        CollectKeys(limit, last => _rows.Before(partition, last ?? before));
+        CollectKeys(limit, last => _rows.Before(partition, last ?? before), static isDeleted => isDeleted);
 
     /// <summary>Takes a snapshot for an index query. It must be disposed.</summary>
     /// <param name="bucket">The range's bucket, as keys store it.</param>
@@ -120,10 +124,15 @@ internal sealed class Memtable
         }
     }
 
-    private List<(Key Key, bool IsDeleted)> CollectKeys(
-        long limit, Func<Key?, IEnumerable<(RecordRow Id, LoggedRow Row)>> entriesFollowing)
+    private List<(Key, T)> Keys<T>(PartitionId partition, KeyRange range, long limit, Func<bool, T> itemOf) =>
+        CollectKeys(
+            limit, last => _rows.In(partition, last is null ? range : range with { After = last, Start = last }),
+            itemOf);
+
+    private List<(Key, T)> CollectKeys<T>(
+        long limit, Func<Key?, IEnumerable<(RecordRow Id, LoggedRow Row)>> entriesFollowing, Func<bool, T> itemOf)
     {
-        List<(Key Key, bool IsDeleted)> keys = [];
+        List<(Key Key, T Item)> keys = [];
         for (var end = 0L; keys.Count == end && end < limit;)
         {
             end = Math.Min(limit, end + KeysPerLock);
@@ -132,7 +141,7 @@ internal sealed class Memtable
                 foreach (var (id, row) in entriesFollowing(keys.Count == 0 ? null : keys[^1].Key))
                 {
                     if (keys.Count == 0) keys.Capacity = (int)Math.Min(limit, MergedPage.FirstCapacity);
-                    keys.Add((id.Key, row.Size.IsDeleted || _indexedTombstones.Contains(id)));
+                    keys.Add((id.Key, itemOf(row.Size.IsDeleted || _indexedTombstones.Contains(id))));
                     if (keys.Count == end) break;
                 }
             }
