@@ -1,0 +1,77 @@
+using System.Globalization;
+using Dynamo.Bench.Loads;
+using Dynamo.Testing;
+using Xunit.Abstractions;
+
+namespace Dynamo.Node.Tests;
+
+/// <summary>The bytes that three nodes together allocate for each table request, with items of 1 KB.</summary>
+/// <remarks>
+/// The requests are those of the benchmark <c>peers-tables</c>. Background work, the growth of caches and smaller
+/// batches only add bytes, so the lowest of several rounds counts. The baselines were measured in the same way on
+/// 0.9.0, which lacks the metric, with a startup hook that reported <see cref="GC.GetTotalAllocatedBytes"/>.
+/// A budget is up to a tenth above the usual figure, which depends on how many messages share a frame.
+/// </remarks>
+[Trait("Speed", "Slow")]
+public sealed class AllocationTests(ITestOutputHelper output)
+{
+    private const int Nodes = 3, Items = 1000, InFlight = 64, MaxRounds = 8;
+    private const string Metric = "dotnet_gc_allocated_bytes_total";
+
+    [Fact]
+    public async Task Table_requests_stay_within_their_budgets()
+    {
+        await using var nodes = new NodeProcesses(
+            output, Nodes, 0, "dynamo.anti-entropy.round=off", "dynamo.anti-entropy.after-return=0s",
+            "dynamo.storage.row-cache=8MiB", "dynamo.node.warm-up-timeout=0s")
+        {
+            // The objects that the JIT keeps off the heap would otherwise depend on a method's tier.
+            Environment = new Dictionary<string, string> { ["DOTNET_TieredCompilation"] = "0" },
+        };
+        var ports = FreePorts.Next(Nodes);
+        for (var node = 0; node < Nodes; node++) nodes.Start(node, $"dynamo.dynamodb.port={ports[node]}");
+        await nodes.WhenSettled();
+        using var calls = new HttpCalls([.. ports.Select(static port => new Uri($"http://127.0.0.1:{port}"))], default);
+
+        var plain = new TableWorkload(hasStream: false) { Name = "plain-table" };
+        await plain.Create(calls, Items);
+        await Check("GetItem", baseline: 18_300, budget: 10_800, 6000, item => plain.Get(calls.AnyNode, item));
+
+        var sorted = new TableWorkload(hasStream: false) { Name = "sorted-table", ItemsPerKey = 10 };
+        await sorted.Create(calls, Items);
+        await Check(
+            "Query", baseline: 157_100, budget: 42_500, 3000,
+            item => sorted.Query(calls.AnyNode, item * sorted.ItemsPerKey % Items, usesIndex: false));
+        await Check("PutItem", baseline: 62_300, budget: 30_000, 4000, item => plain.Put(calls.AnyNode, item));
+
+        var full = new TableWorkload(hasStream: true) { Name = "full-table", HasFeatures = true };
+        await full.Create(calls);
+        await calls.UntilActive(full.Name);
+        await full.Fill(calls, Items);
+        await Check("Full PutItem", baseline: 174_600, budget: 80_000, 3000, item => full.Put(calls.AnyNode, item));
+
+        async Task Check(string name, int baseline, int budget, int requests, Func<int, HttpRequestMessage> request)
+        {
+            var bytes = double.MaxValue;
+            for (var round = 0; round < MaxRounds && bytes > budget; round++)
+            {
+                var before = await Allocated();
+                await calls.ForEach(requests, InFlight, i => calls.Insist(_ => request(i % Items)));
+                bytes = (await Allocated() - before) / requests;
+                output.WriteLine($"{name}: {bytes:0} bytes, {bytes / baseline:0.00} of the baseline");
+            }
+
+            Assert.True(bytes <= budget, $"{name} allocates {bytes:0} bytes, and its budget is {budget}.");
+        }
+
+        async Task<double> Allocated()
+        {
+            var pages = await Task.WhenAll(nodes.Alive.Select(node => TableNode.Http.GetStringAsync(
+                new Uri($"{nodes.Url(node)}/metrics"))));
+            var samples = pages.SelectMany(static page => page.Split('\n'))
+                .Where(line => line.StartsWith(Metric, StringComparison.Ordinal)).ToList();
+            Assert.Equal(Nodes, samples.Count);
+            return samples.Sum(static line => double.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture));
+        }
+    }
+}
