@@ -78,6 +78,9 @@ internal sealed class BackupRotation
             foreach (var node in _before.Members.Except(_after.Members).Where(_recordedIds.ContainsKey)) Keep(node);
         if (_staged.Count == 0) return;
         foreach (var staged in _staged) staged.Files.Discard();
+
+        // Add has failed in that case, and its error has been reported.
+        if (_isSameCluster || _force) return;
         var found = _staged.Select(staged => $"{staged.Node} has {staged.Manifest.StoreId ?? "none"}, "
             + $"recorded: {_recordedIds.GetValueOrDefault(staged.Node, "none")}");
         throw new CommandFailure(
@@ -96,13 +99,23 @@ internal sealed class BackupRotation
     {
         var manifests = BackupSet.In(_folder);
         if (BackupSet.SnapshotOf(manifests) is null) return;
-        _kept ??= CreateKeptDirectory();
+        _kept = CreateKeptDirectory();
         var isReplaced = manifests.ToLookup(manifest => _staged.Exists(staged => staged.Node == manifest.Node));
-        foreach (var manifest in isReplaced[false])
+        try
         {
-            var copy = PrivateFiles.CreateDirectory(Path.Combine(_kept, manifest.Node));
-            RestoredFolder.CopyFiles(manifest, Path.Combine(_folder, manifest.Node), copy);
-            manifest.Save(copy);
+            foreach (var manifest in isReplaced[false])
+            {
+                var copy = PrivateFiles.CreateDirectory(Path.Combine(_kept, manifest.Node));
+                RestoredFolder.CopyFiles(manifest, Path.Combine(_folder, manifest.Node), copy);
+                manifest.Save(copy);
+            }
+        }
+        catch
+        {
+            // The run may continue, and Keep would take a partial copy for a whole one and delete its source.
+            (var copies, _kept) = (_kept, null);
+            Directory.Delete(copies, recursive: true);
+            throw;
         }
 
         foreach (var manifest in isReplaced[true]) Keep(manifest.Node);

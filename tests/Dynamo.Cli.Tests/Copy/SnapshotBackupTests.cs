@@ -83,8 +83,14 @@ public sealed class SnapshotBackupTests : ClusterRestoreFixture
         var backups = await Backup(cluster);
         cluster.Kill("node2");
         cluster.Kill("node3");
+        string[] command = ["backup", "--all", "--to", backups, "--url", cluster["node1"].Url];
 
-        var run = Exits(1, await ToolRun.Of("backup", "--all", "--to", backups, "--url", cluster["node1"].Url));
+        // A run that cannot copy the snapshot must leave no part of it.
+        var store = Path.Combine(backups, "node3", "store.db");
+        File.Move(store, PathOf("moved"));
+        Assert.Contains(store, Exits(1, await ToolRun.Of(command)).Error);
+        File.Move(PathOf("moved"), store);
+        var run = Exits(1, await ToolRun.Of(command));
 
         Assert.Contains("not a snapshot", run.Error);
         Assert.Contains("not a snapshot", (await Copy(backups, target, "--dry-run")).Text);
