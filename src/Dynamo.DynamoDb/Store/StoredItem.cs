@@ -1,6 +1,6 @@
 namespace Dynamo.DynamoDb;
 
-/// <summary>An item as it was read from its consistent key, and the format of that key's value.</summary>
+/// <summary>The format of the value that stores an item in its consistent key.</summary>
 /// <remarks>
 /// <code>
 ///   index terms | format (1 byte) | length of the extension | extension | attributes
@@ -8,18 +8,12 @@ namespace Dynamo.DynamoDb;
 /// The extension has the <see cref="Stamp"/> in a global table, and is otherwise empty. There, a deleted item leaves a
 /// marker: the second format, with a stamp and no attributes. Readers treat it as absent.
 /// </remarks>
-/// <param name="Item">The attributes, including those of the key.</param>
-/// <param name="Context">The version that was read, for a compare-and-set.</param>
-internal sealed record StoredItem(Item Item, ReadOnlyMemory<byte> Context)
+internal static class StoredItem
 {
     private const byte Format = 1, MarkerFormat = 2;
 
     [ThreadStatic]
     private static WireWriter? t_head;
-
-    /// <summary>Decodes the result of a read. Returns null for a marker.</summary>
-    public static StoredItem? Of(Found found) =>
-        Decode(found.Siblings[0].Value!) is { } item ? new(item, found.Context) : null;
 
     /// <summary>Decodes the result of a get. Returns null if there is no item, and throws for a failure.</summary>
     public static Item? From(Outcome outcome) => outcome switch

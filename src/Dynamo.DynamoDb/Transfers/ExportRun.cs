@@ -147,7 +147,7 @@ internal sealed class ExportRun
         while (next is { } from)
         {
             var page = await _attempt.Retry(() => Store.Scan(_backup.Bucket, from));
-            foreach (var (key, found) in page.Items) yield return new ExportedItem(key, StoredItem.Of(found)?.Item);
+            foreach (var (key, found) in page.Items) yield return new ExportedItem(key, StoredItem.From(found));
             await _attempt.EndPage();
             next = page.Next;
         }

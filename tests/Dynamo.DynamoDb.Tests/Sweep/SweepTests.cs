@@ -45,7 +45,7 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
         await Pass();
 
         Assert.Equal(["changed", "untouched"], await Indexed(index));
-        Assert.Equal(ItemOf("changed", "blue"), StoredItem.Of((await _store.Read(KeyOf("changed")))!)!.Item);
+        Assert.Equal(ItemOf("changed", "blue"), StoredItem.From((await _store.Read(KeyOf("changed")))!));
         Assert.False((await _catalog.Describe(_table.Name)).Indexes[0].IsBackfilling);
     }
 
@@ -82,7 +82,7 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
         Assert.Contains(KeyOf("150"), singles);
         Assert.InRange(singles.Distinct().Count(), 2, 3);
         Assert.Equal(names, (await Indexed(index)).Order(StringComparer.Ordinal));
-        Assert.Equal(ItemOf("150", "blue"), StoredItem.Of((await _store.Read(KeyOf("150")))!)!.Item);
+        Assert.Equal(ItemOf("150", "blue"), StoredItem.From((await _store.Read(KeyOf("150")))!));
     }
 
     [Theory]
@@ -452,7 +452,7 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
     {
         var request = new ScanRequest(_table.Bucket, default, new PartitionId(_store.Node.Ring.PartitionCount - 1), 100);
         var items = await Pages.Scan(_store.Node, request).ToListAsync();
-        return items.Select(static item => StoredItem.Of(item.Found)!.Item["pk"]!.Value.AsString())
+        return items.Select(static item => StoredItem.From(item.Found)!["pk"]!.Value.AsString())
             .Order(StringComparer.Ordinal);
     }
 }
