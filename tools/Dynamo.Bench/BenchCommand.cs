@@ -86,7 +86,7 @@ internal sealed class BenchCommand : RootCommand
     {
         Description = "Storage engine for availability and the scenarios of tables.",
         DefaultValueFactory = static _ => "sqlite",
-    }.AcceptOnlyFromAmong("sqlite", "memory", EnginesScenario.Persistence);
+    }.AcceptOnlyFromAmong("sqlite", "memory", "akka-persistence");
 
     private readonly Option<int> _nodes = new("--nodes")
     {

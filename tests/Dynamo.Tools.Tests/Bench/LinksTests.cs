@@ -28,7 +28,5 @@ public sealed class LinksTests
 
         // Only a lower bound, which a busy machine cannot break.
         Assert.InRange(fastest, TimeSpan.FromMilliseconds(40), TimeSpan.MaxValue);
-        // The IP and TCP headers are 20 bytes each.
-        Assert.True(bed.Switch.Bytes(1, 0) >= 3 * 40 && bed.Switch.Bytes(0, 1) >= 3 * 40);
     }
 }

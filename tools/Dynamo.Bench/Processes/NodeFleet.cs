@@ -11,21 +11,18 @@ internal sealed class NodeFleet : ServerGroup
 {
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(5);
     private readonly BenchEnvironment _place;
-    private readonly string _folder, _name;
+    private readonly string _folder, _name, _engine;
     private readonly Testbed _bed;
     private readonly NodeLauncher _nodes;
     private readonly int _initialMembers;
 
     private NodeFleet(BenchEnvironment env, int founders, int nodes, string engine, string name)
     {
-        (_place, _initialMembers, Engine, _name) = (env, founders, engine, name);
+        (_place, _initialMembers, _engine, _name) = (env, founders, engine, name);
         _folder = env.EmptyFolder();
         _bed = new Testbed(nodes);
         _nodes = new NodeLauncher(_bed, Launch, TimeSpan.FromSeconds(30));
     }
-
-    /// <summary>The storage engine of the nodes that are started from now on.</summary>
-    public string Engine { get; set; }
 
     /// <summary>Additional settings of the nodes that are started from now on.</summary>
     public IReadOnlyList<string> LaterSettings { get; set; } = [];
@@ -84,7 +81,7 @@ internal sealed class NodeFleet : ServerGroup
         _nodes.Start(node, InitialMembers, [.. Launcher, program, .. arguments],
         [
             .. _bed.OpenHttpSettings(node), $"dynamo.cluster.name={_name}",
-            $"dynamo.storage.folder={FolderOf(node)}", $"dynamo.storage.engine={Engine}",
+            $"dynamo.storage.folder={FolderOf(node)}", $"dynamo.storage.engine={_engine}",
             .. _place.NodeSettings, .. LaterSettings, .. _place.ServesDynamoDb ? _bed.DynamoDbSettings(node) : [],
         ]);
     }

@@ -62,7 +62,6 @@ internal sealed record Scenario(
         },
         RoutineScenario.Scenario,
         .. VectorScenarios.All,
-        new("engines-recovery", "restart of a killed node, and conversion between engines", EnginesScenario.Recovery),
         new("peers", "an ordinary bucket's throughput and p99, beside etcd, MongoDB and Valkey", PeersScenario.Round)
         {
             ComparesBuilds = true,

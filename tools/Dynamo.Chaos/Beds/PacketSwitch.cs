@@ -30,7 +30,6 @@ internal sealed class PacketSwitch : IDisposable
     private static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(200);
     private readonly int[] _files;
     private readonly PacketConditions[,] _conditions;
-    private readonly long[,] _bytes;
     private readonly List<Thread> _threads = [];
     private volatile bool _closing;
     private long _carried, _lost;
@@ -42,7 +41,6 @@ internal sealed class PacketSwitch : IDisposable
     {
         _files = files;
         _conditions = new PacketConditions[files.Length, files.Length];
-        _bytes = new long[files.Length, files.Length];
         HealAll();
         for (var port = 0; port < files.Length; port++)
         {
@@ -53,9 +51,6 @@ internal sealed class PacketSwitch : IDisposable
 
     /// <summary>The numbers of packets forwarded and deliberately dropped.</summary>
     public (long Carried, long Lost) Counts => (Interlocked.Read(ref _carried), Interlocked.Read(ref _lost));
-
-    /// <summary>Returns the bytes forwarded from one node to another, including headers.</summary>
-    public long Bytes(int from, int to) => Interlocked.Read(ref _bytes[from, to]);
 
     /// <summary>Sets the conditions from one node to another.</summary>
     public void Set(int from, int to, PacketConditions conditions) => Volatile.Write(ref _conditions[from, to], conditions);
@@ -120,7 +115,6 @@ internal sealed class PacketSwitch : IDisposable
         }
 
         Interlocked.Increment(ref _carried);
-        Interlocked.Add(ref _bytes[from, to], packet.Length);
         var jitter = TimeSpan.FromMilliseconds(random.Below(1 + (int)conditions.Jitter.TotalMilliseconds));
         delayed.Enqueue((to, packet.ToArray()), Stopwatch.GetTimestamp() + (long)((conditions.Delay + jitter).TotalSeconds * Stopwatch.Frequency));
     }

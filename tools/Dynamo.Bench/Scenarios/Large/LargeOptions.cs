@@ -12,7 +12,7 @@ internal sealed record LargeOptions(
 {
     public static readonly IReadOnlyList<string> AllSteps =
     [
-        "restart", "kill", "missed", "rebuild", "backup", "restore", "join", "join-far", "verify", "delete",
+        "restart", "kill", "missed", "rebuild", "backup", "restore", "join", "join-far", "verify",
     ];
 
     /// <summary>Returns a usage error, or null if the options are valid.</summary>

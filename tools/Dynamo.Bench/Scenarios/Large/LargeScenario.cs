@@ -32,7 +32,6 @@ internal static class LargeScenario
         new($"{Table} rebuild", OfLoading, 0.25),
         new($"{Table} rebuild", Sample.P999, 300),
         new($"{Table} rebuild", StartP999, 1_000),
-        new($"{Table} delete", OfLoading, 0.2),
     ];
 
     private static Scenario Of(string name, bool isTable, string description) =>
@@ -59,9 +58,8 @@ internal static class LargeScenario
         if (cluster.Items.Count < total) yield return await cluster.Fill(total);
         foreach (var step in LargeOptions.AllSteps.Intersect(env.Large.Steps))
         {
-            if (await steps.Run(step) is not { } sample) continue;
-            yield return sample with { Name = step };
-            if (step is not ("verify" or "delete")) await cluster.CheckReads(cluster.Members[^1]);
+            yield return await steps.Run(step) with { Name = step };
+            if (step != "verify") await cluster.CheckReads(cluster.Members[^1]);
         }
     }
 }

@@ -27,8 +27,8 @@ internal sealed class LargeSteps(BenchEnvironment env, NodeFleet fleet, LargeClu
 
     private string Backups => Path.Combine(env.Data, "backups");
 
-    /// <summary>Runs a step. Returns null if it does not apply to the kind of data.</summary>
-    public async Task<Sample?> Run(string step) => step switch
+    /// <summary>Runs one of <see cref="LargeOptions.AllSteps"/>.</summary>
+    public async Task<Sample> Run(string step) => step switch
     {
         "restart" => await Restart(fleet.Stop),
         "kill" => await Restart(fleet.Kill),
@@ -39,8 +39,7 @@ internal sealed class LargeSteps(BenchEnvironment env, NodeFleet fleet, LargeClu
         "join" => await Join(),
         "join-far" => await JoinFar(),
         "verify" => await Verify(),
-        "delete" when cluster.IsTable => await Delete(),
-        _ => null,
+        _ => throw new ArgumentOutOfRangeException(nameof(step)),
     };
 
     public void Dispose() => _proxies.ForEach(static proxy => proxy.Dispose());
@@ -181,22 +180,9 @@ internal sealed class LargeSteps(BenchEnvironment env, NodeFleet fleet, LargeClu
     private async Task<Sample> Verify()
     {
         await Task.WhenAll(cluster.Members.Select(fleet.Kill));
-        Dispose();
-        fleet.LaterSettings = [];
         using (var stores = new StoppedStores(cluster.Members.Select(fleet.FolderOf)))
             stores.Verify(cluster.Items, env.Large.ValueBytes);
-        if (cluster.IsTable && env.Large.Steps.Contains("delete")) await cluster.Start(cluster.Members);
         return new Sample("", ("items", cluster.Items.Count));
-    }
-
-    private async Task<Sample> Delete()
-    {
-        var (before, clock) = (cluster.UsageOf(cluster.Members), Stopwatch.StartNew());
-        await cluster.Calls.Call("DeleteTable", $"'TableName':'{TableWorkload.Table}'");
-        foreach (var node in cluster.Members)
-            await cluster.Until(async () => await cluster.LiveRows(node) is >= 0 and < OtherRows, "items are left");
-        return new Sample("", Speed(cluster.Items.Count, clock.Elapsed))
-            .With((cluster.UsageOf(cluster.Members) - before).Figures("nodes"));
     }
 
     private async Task Warm()
