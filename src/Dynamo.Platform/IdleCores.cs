@@ -42,10 +42,12 @@ internal sealed class IdleCores
     }
 
     /// <summary>Returns the idle time in the first line of <c>/proc/stat</c>, or null if it has none.</summary>
+    /// <remarks>It includes iowait: a core is free while its last thread waits for the disk.</remarks>
     public static TimeSpan? ParseIdleTime(string? line) =>
-        line?.Split(' ', StringSplitOptions.RemoveEmptyEntries) is ["cpu", _, _, _, var idle, ..]
+        line?.Split(' ', StringSplitOptions.RemoveEmptyEntries) is ["cpu", _, _, _, var idle, var io, ..]
         && long.TryParse(idle, CultureInfo.InvariantCulture, out var ticks)
-            ? TimeSpan.FromSeconds(ticks / TicksPerSecond)
+        && long.TryParse(io, CultureInfo.InvariantCulture, out var waiting)
+            ? TimeSpan.FromSeconds((ticks + waiting) / TicksPerSecond)
             : null;
 
     private static TimeSpan? ReadHostIdleTime()

@@ -5,9 +5,9 @@ namespace Dynamo.Actors.Tests;
 public sealed class IdleCoresTests
 {
     [Theory]
-    [InlineData(64, "cpu  9 9 9 12000 9 0", 60)]
-    [InlineData(64, "cpu  9 9 9 100 9 0", 0.5)]
-    [InlineData(2, "cpu  9 9 9 12000 9 0", 1)]
+    [InlineData(64, "cpu  9 9 9 12000 0 0", 60)]
+    [InlineData(64, "cpu  9 9 9 60 40 7", 0.5)]
+    [InlineData(2, "cpu  9 9 9 12000 0 0", 1)]
     [InlineData(8, null, 7)]
     public void Both_the_limit_of_the_process_and_the_load_of_the_host_count(int limit, string? stat, double idle)
     {
