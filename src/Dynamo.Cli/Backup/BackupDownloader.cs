@@ -13,10 +13,10 @@ namespace Dynamo.Cli.Backup;
 
 /// <summary>Downloads a node's backup, transferring only the chunks that changed since the last one.</summary>
 /// <param name="folder">The local directory that holds the backups of all nodes.</param>
-/// <param name="rate">The node's maximum read rate in bytes per second; null for its default.</param>
+/// <param name="rate">The node's maximum read rate in bytes per second.</param>
 /// <param name="force">Whether to back up a node that is still refilling after losing its data.</param>
 /// <param name="keyFile">The key file with which the backup of an encrypted store is checked; null for none.</param>
-internal sealed class BackupDownloader(string folder, long? rate, bool force, string? keyFile = null) : IDisposable
+internal sealed class BackupDownloader(string folder, long rate, bool force, string? keyFile = null) : IDisposable
 {
     private const string Path = "/admin/backup/image";
 
@@ -70,7 +70,7 @@ internal sealed class BackupDownloader(string folder, long? rate, bool force, st
         var (files, hashes) = _prepared.TryRemove(name, out var prepared) ? prepared : Stage(name);
         using var backup = files;
         var chunk = ImageWireFormat.ChunkSizeFor(backup.Bytes);
-        var path = $"{Path}?accept_encrypted=true&force={(force ? "true" : "false")}{(rate is null ? "" : $"&rate={rate}")}";
+        var path = $"{Path}?accept_encrypted=true&force={(force ? "true" : "false")}&rate={rate}";
         if (snapshot is not null) path += $"&snapshot={snapshot.Id}";
         using var response = await node.Open(path, ImageWireFormat.ContentType, hashes, cancel);
         await using var frames = await response.Content.ReadAsStreamAsync(cancel);

@@ -8,11 +8,11 @@ namespace Dynamo.Cli.Backup;
 
 /// <summary>The options of <c>dynamo backup --all</c>.</summary>
 /// <param name="Folder">The local directory that holds the backups of all nodes.</param>
-/// <param name="Rate">Each node's maximum read rate in bytes per second; null for its default.</param>
+/// <param name="Rate">Each node's maximum read rate in bytes per second.</param>
 /// <param name="MaxPauseMs">The longest time for which a node may hold its consistent keys.</param>
 /// <param name="Force">Whether to back up a cluster that may lack data.</param>
 /// <param name="KeyFile">The key file with which the backups of encrypted stores are checked; null for none.</param>
-internal sealed record ClusterBackupOptions(string Folder, long? Rate, int MaxPauseMs, bool Force, string? KeyFile);
+internal sealed record ClusterBackupOptions(string Folder, long Rate, int MaxPauseMs, bool Force, string? KeyFile);
 
 /// <summary>One run of <c>dynamo backup --all</c>, which takes a snapshot if the cluster has consistent keys.</summary>
 internal sealed class ClusterBackup(

@@ -54,9 +54,10 @@ internal static class BackupCommand
             Required = true,
             HelpName = "DIRECTORY",
         };
-        var rate = new Option<int?>("--rate")
+        var rate = new Option<int>("--rate")
         {
-            Description = "Limit each node's read rate, in MiB per second. The default is 64; a busy node uses less.",
+            Description = "Limit each node's read rate, in MiB per second. A busy node uses less.",
+            DefaultValueFactory = static _ => 96,
             HelpName = "MIB",
         };
         var maxPause = new Option<int?>("--max-pause")
@@ -86,7 +87,8 @@ internal static class BackupCommand
             if (result.GetValue(all) == result.GetValue(name) is not null) result.AddError("Specify either a node or --all.");
             if (result.GetValue(offsite) is not null && (!result.GetValue(all) || result.GetValue(force)))
                 result.AddError("--offsite needs --all, and cannot be combined with --force.");
-            if (result.GetValue(rate) < 1) result.AddError("--rate must be 1 or more.");
+            if (result.GetResult(rate) is { Implicit: false } && result.GetValue(rate) < 1)
+                result.AddError("--rate must be 1 or more.");
             if (result.GetValue(maxPause) is { } ms && (ms < 1 || ms > ConsensusHold.MaxLimit.TotalMilliseconds))
                 result.AddError($"--max-pause must be 1 to {ConsensusHold.MaxLimit.TotalMilliseconds} milliseconds.");
         });
@@ -96,7 +98,7 @@ internal static class BackupCommand
             if (parse.GetValue(all))
             {
                 var options = new ClusterBackupOptions(
-                    Path.GetFullPath(Files.Trim(parse.GetValue(to)!)), (long?)parse.GetValue(rate) << 20,
+                    Path.GetFullPath(Files.Trim(parse.GetValue(to)!)), (long)parse.GetValue(rate) << 20,
                     parse.GetValue(maxPause) ?? DefaultMaxPauseMs, parse.GetValue(force), parse.KeyFile(keyFile));
                 Task<int> BackUp() => BackUpAll(session, parse, node, cluster, options, cancel);
                 if (parse.GetValue(offsite) is not { } target) return await BackUp();
@@ -112,7 +114,7 @@ internal static class BackupCommand
                 ?? throw new CommandFailure(ExitCode.Usage, $"There is no node {wanted} in the cluster.");
             using var client = (await new MemberConnector(node, cluster.Self, cluster.Id, session.Access(parse)).Connect(wanted, member.Url, null, cancel)).Client;
             var body = new JsonObject { ["folder"] = parse.GetValue(to) };
-            if (parse.GetValue(rate) is { } mibPerSecond) body["rate"] = (long)mibPerSecond << 20;
+            body["rate"] = (long)parse.GetValue(rate) << 20;
             var path = parse.GetValue(force) ? "/admin/backup?force=true" : "/admin/backup";
             var started = await client.Json(HttpMethod.Post, path, body, cancel);
             var backup = client.Deserialize<BackupStatusResponse>(started, path).Backup;
