@@ -11,7 +11,8 @@ namespace Dynamo.Actors.Benchmarks;
 /// <summary>A measured load through <see cref="DynamoClient"/>.</summary>
 internal static class ClientBench
 {
-    public const string Usage = "client-bench --contacts HOST:PORT,... [--http URL] [--bucket bench] [--host 127.0.0.1]";
+    public const string Usage =
+        "client-bench --contacts HOST:PORT,... [--http URL] [--bucket bench] [--host 127.0.0.1]";
 
     public static async Task<int> Run(Arguments arguments)
     {

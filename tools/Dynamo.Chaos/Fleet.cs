@@ -290,7 +290,8 @@ internal sealed class Fleet : IDisposable
         $"dynamo.storage.folder={_disks[node].Folder}",
         $"dynamo.storage.engine={Engine}",
         // Small, so that faults also hit snapshots, truncation and flushes.
-        Engine == "akka-persistence" ? "dynamo.storage.akka-persistence.snapshot-after=1MiB" : "dynamo.storage.redo-log=512KiB",
+        Engine == "akka-persistence"
+            ? "dynamo.storage.akka-persistence.snapshot-after=1MiB" : "dynamo.storage.redo-log=512KiB",
         $"dynamo.cluster.partitions={Partitions}",
         $"dynamo.cluster.key={KeyOf(ClusterOf(node))}",
         $"dynamo.requests.replica-timeout={ReplicaTimeout.TotalMilliseconds}ms",

@@ -34,9 +34,12 @@ internal static class CompactCommand
             var folder = parse.GetValue(data)!.FullName;
             var (before, after) =
                 StoreOwner.Preserving(folder, () => CompactedStore.Write(folder, parse.KeyFile(keyFile)));
-            var name = File.Exists(EncryptedFiles.In(folder).Encrypted) ? EncryptedFiles.StoreName : SqliteEngine.FileName;
-            if (session.WantsJson(parse)) session.Terminal.Json(new { Folder = folder, BytesBefore = before, BytesAfter = after });
-            else session.Terminal.Text.WriteLine($"{name} is now {after / 1048576.0:0.0} MiB; it was {before / 1048576.0:0.0} MiB.");
+            var name = File.Exists(EncryptedFiles.In(folder).Encrypted)
+                ? EncryptedFiles.StoreName : SqliteEngine.FileName;
+            if (session.WantsJson(parse))
+                session.Terminal.Json(new { Folder = folder, BytesBefore = before, BytesAfter = after });
+            else session.Terminal.Text.WriteLine(
+                $"{name} is now {after / 1048576.0:0.0} MiB; it was {before / 1048576.0:0.0} MiB.");
             return ExitCode.Success;
         });
         return command;

@@ -59,7 +59,9 @@ internal static class RestoreCommand
             var all = parse.GetValue(whole);
             var folder = Path.TrimEndingDirectorySeparator(parse.GetValue(from)!.FullName);
             if (BackupClusterFile.Read(folder) is { Members: [var first, ..] members })
-                throw new CommandFailure(ExitCode.Usage, $"{folder} contains the backups of {string.Join(", ", members)}. Specify one, such as {Path.Combine(folder, first)}.");
+                throw new CommandFailure(ExitCode.Usage,
+                    $"{folder} contains the backups of {string.Join(", ", members)}. "
+                    + $"Specify one, such as {Path.Combine(folder, first)}.");
             if (!all && !parse.GetValue(force) && RestoreCheck.FindLoss(folder, parse.KeyFile(keyFile)) is { } loss)
                 throw new CommandFailure(ExitCode.Failure, loss);
             using var plan = new RestorePlan(folder, all, parse.GetValue(allowStale), parse.KeyFile(keyFile));
@@ -68,8 +70,9 @@ internal static class RestoreCommand
                 plan.FindRemovals));
             if (session.WantsJson(parse)) session.Terminal.Json(manifest);
             else session.Terminal.Text.WriteLine(
-                $"{manifest.Node} is ready to start from {parse.GetValue(data)!.FullName}: its backup of {manifest.TakenAt:u} with {manifest.Records} records"
-                + $" and {manifest.Hints} hints " + (all ? "is now its store." : "is staged next to its store, which starts empty."));
+                $"{manifest.Node} is ready to start from {parse.GetValue(data)!.FullName}: its backup of "
+                + $"{manifest.TakenAt:u} with {manifest.Records} records and {manifest.Hints} hints "
+                + (all ? "is now its store." : "is staged next to its store, which starts empty."));
             var output = session.WantsJson(parse) ? session.Terminal.Error : session.Terminal.Text;
             foreach (var remark in plan.Remarks) output.WriteLine(remark);
             return ExitCode.Success;

@@ -42,8 +42,10 @@ internal static class SalvageCommand
             var folder = parse.GetValue(data)!.FullName;
             var report = StoreOwner.Preserving(
                 folder, () => StoreSalvage.Run(folder, parse.GetValue(keepAll), parse.KeyFile(keyFile)));
-            if (session.WantsJson(parse)) session.Terminal.Json(new { Folder = folder, Damaged = report is not null, Report = report });
-            else if (report is null) session.Terminal.Text.WriteLine($"The store in {folder} needs no salvage, and is unchanged.");
+            if (session.WantsJson(parse))
+                session.Terminal.Json(new { Folder = folder, Damaged = report is not null, Report = report });
+            else if (report is null)
+                session.Terminal.Text.WriteLine($"The store in {folder} needs no salvage, and is unchanged.");
             else Print(report, session.Terminal.Text);
             return ExitCode.Success;
         });

@@ -114,7 +114,7 @@ internal enum CallStatus
     /// <summary>The ticket is not for this process. An earlier process may have executed a duplicate.</summary>
     WrongSession,
 
-    /// <summary>The operation depends on the time, and the voter's clock is not trusted. The write never takes effect.</summary>
+    /// <summary>The operation needs the time, but the voter's clock is untrusted. It never takes effect.</summary>
     /// <remarks>Below protocol level 7, <see cref="NotVoter"/> is sent instead.</remarks>
     UntrustedClock,
 

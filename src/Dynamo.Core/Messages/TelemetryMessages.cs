@@ -63,7 +63,7 @@ internal sealed record NodeSummary(
     string Version, long Keys, long DiskBytes, long? DiskFreeBytes, long Hints, Instant? CertificateExpiry,
     ImmutableArray<TrafficSample> Traffic)
 {
-    /// <summary>See <see cref="EncryptionGetReply.KeyId"/>, which carries it between nodes; null if it is unknown.</summary>
+    /// <summary>See <see cref="EncryptionGetReply.KeyId"/>, which carries it between nodes; null if unknown.</summary>
     public string? EncryptionKeyId { get; init; }
 }
 

@@ -43,7 +43,8 @@ internal static partial class WireFields
             var bucket = from.BucketName();
             if (bucket.Length == 0) from.Fail("A bucket with properties has no name.");
             var own = PropertyOverrides.All;
-            var entry = new PropertyEntry(from.Number(), from.Node(), from.Bool() ? from.BucketProperties(out own) : null) { Overrides = own };
+            var entry = new PropertyEntry(
+                from.Number(), from.Node(), from.Bool() ? from.BucketProperties(out own) : null) { Overrides = own };
             if (!properties.TryAdd(bucket, entry)) from.Fail("A bucket's properties occur twice.");
         }
 
@@ -75,8 +76,9 @@ internal static partial class WireFields
         // Level 6: 128 = a second byte of flags comes last, in which 1 = watch and 2 = consistent.
         var moreFlags = (byte)((properties.Watch ? 1 : 0) | (properties.Consistent ? 2 : 0));
         var oneMask = SymbolicOneMask(properties);
-        to.Byte((byte)((properties.LastWriteWins ? 1 : 0) | (properties.Ttl is null ? 0 : 2) | (properties.RW.IsDefault ? 0 : 4)
-            | (own == PropertyOverrides.All ? 0 : 8) | (properties.DataType is null ? 0 : 16) | (oneMask == 0 ? 0 : 32)
+        to.Byte((byte)((properties.LastWriteWins ? 1 : 0) | (properties.Ttl is null ? 0 : 2)
+            | (properties.RW.IsDefault ? 0 : 4) | (own == PropertyOverrides.All ? 0 : 8)
+            | (properties.DataType is null ? 0 : 16) | (oneMask == 0 ? 0 : 32)
             | (properties.Replicate ? 0 : 64) | (moreFlags == 0 ? 0 : 128)));
         if (properties.Ttl is { } ttl) to.Span(ttl);
         if (!properties.RW.IsDefault) to.Size(properties.RW);
@@ -86,15 +88,22 @@ internal static partial class WireFields
         if (moreFlags != 0) to.Byte(moreFlags);
     }
 
-    private static byte SymbolicOneMask(BucketProperties properties) => (byte)((properties.R.IsOneKeyword ? 1 : 0) | (properties.W.IsOneKeyword ? 2 : 0)
-        | (properties.PR.IsOneKeyword ? 4 : 0) | (properties.PW.IsOneKeyword ? 8 : 0) | (properties.DW.IsOneKeyword ? 16 : 0) | (properties.RW.IsOneKeyword ? 32 : 0));
+    private static byte SymbolicOneMask(BucketProperties properties) => (byte)(
+        (properties.R.IsOneKeyword ? 1 : 0) | (properties.W.IsOneKeyword ? 2 : 0)
+        | (properties.PR.IsOneKeyword ? 4 : 0) | (properties.PW.IsOneKeyword ? 8 : 0)
+        | (properties.DW.IsOneKeyword ? 16 : 0) | (properties.RW.IsOneKeyword ? 32 : 0));
 
     // Restores the symbolic "one" for the quorum sizes in the mask, which were encoded as the number 1.
     private static BucketProperties WithSymbolicOnes(BucketProperties properties, byte oneMask)
     {
-        return properties with { R = At(properties.R, 1), W = At(properties.W, 2), PR = At(properties.PR, 4), PW = At(properties.PW, 8), DW = At(properties.DW, 16), RW = At(properties.RW, 32) };
+        return properties with
+        {
+            R = At(properties.R, 1), W = At(properties.W, 2), PR = At(properties.PR, 4), PW = At(properties.PW, 8),
+            DW = At(properties.DW, 16), RW = At(properties.RW, 32),
+        };
 
-        QuorumSize At(QuorumSize size, int bit) => (oneMask & bit) != 0 && size == QuorumSize.One ? QuorumSize.OneKeyword : size;
+        QuorumSize At(QuorumSize size, int bit) =>
+            (oneMask & bit) != 0 && size == QuorumSize.One ? QuorumSize.OneKeyword : size;
     }
 
     public static BucketProperties BucketProperties(this ref WireReader from, out PropertyOverrides own)
@@ -112,7 +121,11 @@ internal static partial class WireFields
             AllowMult = from.Bool(),
         };
         var flags = from.Byte();
-        properties = properties with { LastWriteWins = (flags & 1) != 0, Ttl = (flags & 2) != 0 ? from.Span() : null, Replicate = (flags & 64) == 0 };
+        properties = properties with
+        {
+            LastWriteWins = (flags & 1) != 0, Ttl = (flags & 2) != 0 ? from.Span() : null,
+            Replicate = (flags & 64) == 0,
+        };
         if ((flags & 4) != 0) properties = properties with { RW = from.Size() };
         own = (flags & 8) != 0 ? (PropertyOverrides)from.Count((int)PropertyOverrides.All) : PropertyOverrides.All;
         if ((flags & 16) != 0) properties = properties with { DataType = (DataKind)from.Byte() };

@@ -14,8 +14,8 @@ namespace Dynamo.Core;
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CoordinateWrite(
-    RequestId Id, PartitionId Partition, Key Key, VersionVector Context, Value? Value, bool LastWriteWins, NodeId IntendedFor,
-    long After = 0, long? Increment = null) : Message
+    RequestId Id, PartitionId Partition, Key Key, VersionVector Context, Value? Value, bool LastWriteWins,
+    NodeId IntendedFor, long After = 0, long? Increment = null) : Message
 {
     /// <summary>The value's time to live, or null if it never expires.</summary>
     public TimeSpan? Ttl { get; init; }

@@ -60,7 +60,7 @@ internal readonly record struct RowEntry(Key Key, Ballot Accepted, bool HasValue
     }
 }
 
-/// <summary>A request for a page of a group's rows that saves a <see cref="RowsGet"/> or most of its response.</summary>
+/// <summary>Requests a page of a group's rows, saving a <see cref="RowsGet"/> or most of its response.</summary>
 /// <param name="Id">The request id.</param>
 /// <param name="Group">The group.</param>
 /// <param name="Configuration">The reader's configuration, which the source adopts first if it is newer.</param>
@@ -89,7 +89,7 @@ internal sealed record PageGet(
     }
 }
 
-/// <summary>The response to a <see cref="PageGet"/> whose digest matches. Otherwise it is a <see cref="RowsReply"/>.</summary>
+/// <summary>Answers a <see cref="PageGet"/> whose digest matches; others get a <see cref="RowsReply"/>.</summary>
 /// <param name="Id">The request id.</param>
 /// <param name="Report">The source's state when it read the rows, which the reader must validate.</param>
 internal sealed record PageMatch(RequestId Id, GroupReport Report) : Message, IConsensusResponse

@@ -1,6 +1,6 @@
 namespace Dynamo.Core;
 
-/// <summary>A node-local request that the coordinator finish a transaction whose row has not changed for a while.</summary>
+/// <summary>A node-local request that the coordinator finish a transaction whose row has long been unchanged.</summary>
 /// <param name="Key">The locked key, or the key of a transaction record or of a leftover spill row.</param>
 /// <param name="Intent">The header of the key's intent, or null for a transaction record.</param>
 /// <param name="Version">The version of the transaction record.</param>

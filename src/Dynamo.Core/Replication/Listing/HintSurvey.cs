@@ -21,7 +21,8 @@ internal static class HintSurvey
     public static bool IsSurvey(ListPage page) => page.Partitions.IsEmpty;
 
     public static ListPageReply Respond(INodeStore store, ListPage page) => new(
-        page.Id, [SupportMarker, .. store.HintOwners().Select(static owner => Key.Of(Owners, owner.Name))], [], null, Failed: false);
+        page.Id, [SupportMarker, .. store.HintOwners().Select(static owner => Key.Of(Owners, owner.Name))],
+        [], null, Failed: false);
 
     /// <summary>Returns the response, marked if it answers a survey of a node that lacks contacts.</summary>
     public static ListPageReply WithContacts(ListPageReply reply, ListPage page, ClusterView? view) =>

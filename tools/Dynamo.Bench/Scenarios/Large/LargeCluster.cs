@@ -177,7 +177,8 @@ internal sealed class LargeCluster : IDisposable
     public Usage UsageOf(params IEnumerable<int> nodes)
     {
         var processes = nodes.Select(_fleet.ProcessOf).ToList();
-        return new Usage(processes.Sum(static p => p.ProcessorTime.TotalSeconds), Megabytes("rchar:"), Megabytes("wchar:"));
+        return new Usage(
+            processes.Sum(static p => p.ProcessorTime.TotalSeconds), Megabytes("rchar:"), Megabytes("wchar:"));
 
         double Megabytes(string field) => processes.SelectMany(static p => File.ReadLines($"/proc/{p.Id}/io"))
             .Where(line => line.StartsWith(field, StringComparison.Ordinal))
