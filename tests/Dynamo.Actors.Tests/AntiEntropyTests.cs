@@ -24,7 +24,7 @@ public sealed class AntiEntropyTests : NodeTestKit
         // Three nodes, each an owner of all sixteen partitions.
         Assert.Equal((32, 32, 32), (begun.Pairs, begun.PairsOfRepair, begun.PairsLeft));
         var mine = Assert.IsType<TreeGet>(replicas.ExpectMsg<ReplicaInput>().Message);
-        var sent = Assert.Single(Probe(Wiring.Actors.Peers).ExpectMsg<ToNodes>().Messages);
+        var sent = Probe(Wiring.Actors.Peers).ExpectMsg<Effect.Send>();
         var theirs = Assert.IsType<TreeGet>(sent.Message);
         Assert.Equal((Node2, mine.Partition, mine.NVal), (sent.To, theirs.Partition, theirs.NVal));
         var hashes = ImmutableArray.Create(new ulong[MerkleTree.FanOut]);
@@ -94,7 +94,8 @@ public sealed class AntiEntropyTests : NodeTestKit
         var dot = new Dot(new ReplicaId(Node2, 1), 1);
         var record = Core.Record.Empty.Put(VersionVector.Empty, new Sibling(dot, 1, new Value()), new DotRange(dot.Replica, 1, 1));
         tell(Input(new ReplicaPut(new RequestId(1), new PartitionId(0), TestKey, record, default, PutReason.Write)));
-        Probe(Wiring.Actors.Peers).FishForMessage<ToNodes>(static m => m.Messages[0].Message is ReplicaPutReply { Durable: true });
+        Probe(Wiring.Actors.Peers)
+            .FishForMessage<Effect.Send>(static m => m.Message is ReplicaPutReply { Durable: true });
     }
 
     // Polls until the tree is built.
@@ -103,7 +104,7 @@ public sealed class AntiEntropyTests : NodeTestKit
         while (true)
         {
             tell(Input(new TreeGet(new RequestId(9), new PartitionId(0), nVal, 0, [0])));
-            var reply = Assert.IsType<TreeGetReply>(Assert.Single(Probe(Wiring.Actors.Peers).ExpectMsg<ToNodes>().Messages).Message);
+            var reply = Assert.IsType<TreeGetReply>(Probe(Wiring.Actors.Peers).ExpectMsg<Effect.Send>().Message);
             if (reply.Status == TreeStatus.Ready) return reply.Hashes.Aggregate(0UL, static (sum, hash) => sum + hash);
             Assert.Equal(TreeStatus.Building, reply.Status);
         }

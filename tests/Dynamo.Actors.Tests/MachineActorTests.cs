@@ -57,10 +57,10 @@ public sealed class MachineActorTests : NodeTestKit
         var replica = Sys.ActorOf(Props.Create(() => new ReplicaActor(Wiring, new PartitionId(0))));
         replica.Tell(Input(Node1, new CoordinateWrite(
             new RequestId(1), new PartitionId(0), TestKey, VersionVector.Empty, new Value(), false, default)));
-        var reply = Assert.IsType<CoordinateWriteReply>(Probe(Wiring.Actors.Coordinator).ExpectMsg<FromNode>().Message);
+        var reply = Probe(Wiring.Actors.Coordinator).ExpectMsg<CoordinateWriteReply>();
         Assert.Equal(WriteRefusal.None, reply.Refusal);
         replica.Tell(Input(Node2, new ReplicaGet(new RequestId(2), new PartitionId(0), TestKey)));
-        var sent = Assert.Single(Probe(Wiring.Actors.Peers).ExpectMsg<ToNodes>().Messages);
+        var sent = Probe(Wiring.Actors.Peers).ExpectMsg<Effect.Send>();
         Assert.Equal((Node2, reply.Record), (sent.To, Assert.IsType<ReplicaGetReply>(sent.Message).Record));
     }
 
@@ -76,7 +76,7 @@ public sealed class MachineActorTests : NodeTestKit
         replica.Tell(new FromNode(Node2, put));
         replica.Tell(new FromNode(Node2, new Ping(1)));
 
-        Assert.IsType<Pong>(Assert.Single(Probe(Wiring.Actors.Peers).ExpectMsg<ToNodes>().Messages).Message);
+        Assert.IsType<Pong>(Probe(Wiring.Actors.Peers).ExpectMsg<Effect.Send>().Message);
         Assert.Null(Wiring.Store.Cell(FaultyReplica.Cell));
         Assert.NotNull(machine.Violation);
     }
@@ -87,7 +87,7 @@ public sealed class MachineActorTests : NodeTestKit
         var replica = Sys.ActorOf(Props.Create(() => new ReplicaActor(Wiring, new PartitionId(0))));
         replica.Tell(new Written(new object(), new WriteId(1), WriteResult.Durable));
         replica.Tell(Input(Node2, new ReplicaGet(new RequestId(2), new PartitionId(0), TestKey)));
-        Assert.IsType<ReplicaGetReply>(Assert.Single(Probe(Wiring.Actors.Peers).ExpectMsg<ToNodes>().Messages).Message);
+        Assert.IsType<ReplicaGetReply>(Probe(Wiring.Actors.Peers).ExpectMsg<Effect.Send>().Message);
     }
 
     [Fact]
@@ -105,7 +105,7 @@ public sealed class MachineActorTests : NodeTestKit
         var handoff = Sys.ActorOf(Props.Create(() => new HandoffActor(wiring)));
         Probe(wiring.Actors.Peers).ExpectNoMsg(TimeSpan.FromMilliseconds(50));
         handoff.Tell(ViewOf(wiring, Node2, Node3));
-        var sent = Assert.Single(Probe(wiring.Actors.Peers).ExpectMsg<ToNodes>().Messages);
+        var sent = Probe(wiring.Actors.Peers).ExpectMsg<Effect.Send>();
         var put = Assert.IsType<ReplicaPut>(sent.Message);
         Assert.Equal((Node2, PutReason.Handoff), (sent.To, put.Reason));
         handoff.Tell(new FromNode(Node2, new ReplicaPutReply(put.Id, true, WriteRefusal.None, default)));

@@ -21,10 +21,9 @@ internal sealed class ConsensusActor : MachineActor
     {
         _hold = hold;
         _consensus = (ConsensusMachine)hold.Machine;
-        _vectors = new VectorThreads(result => Post(result is Message step ? new FromNode(wiring.Self, step) : result));
+        _vectors = new VectorThreads(Post);
         _consensus.Use(_vectors);
-        if (wiring.Store is IPrefetchingStore store)
-            _consensus.Use(new Prefetcher(store, message => Post(new FromNode(wiring.Self, message))));
+        if (wiring.Store is IPrefetchingStore store) _consensus.Use(new Prefetcher(store, Post));
     }
 
     protected override bool OnInput(object message, Instant now)

@@ -9,12 +9,13 @@ internal sealed record ReplicaInput(PartitionId Partition, NodeId From, Message 
     : INoSerializationVerificationNeeded;
 
 /// <summary>A message from any node, including this one, for the state machine that handles its type.</summary>
+/// <remarks>A <see cref="MachineActor"/> treats a message without this wrapper as one from its own node.</remarks>
 internal sealed record FromNode(NodeId From, Message Message) : INoSerializationVerificationNeeded;
 
 /// <summary>Messages of one frame for the coordinator: one mailbox entry for all of them.</summary>
 internal sealed record FromNodeBatch(NodeId From, IReadOnlyList<Message> Messages) : INoSerializationVerificationNeeded;
 
-/// <summary>Messages for other nodes, in order.</summary>
+/// <summary>Messages for other nodes, in order. A single one is sent as its <see cref="Effect.Send"/>.</summary>
 internal sealed record ToNodes(IReadOnlyList<Effect.Send> Messages) : INoSerializationVerificationNeeded;
 
 /// <summary>A client request and the receiver of its outcome.</summary>

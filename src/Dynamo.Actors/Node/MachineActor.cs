@@ -90,6 +90,9 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool shares
         {
             switch (message)
             {
+                case Message own:
+                    machine.OnMessage(Wiring.Self, own, now, Effects);
+                    break;
                 case FromNode input:
                     machine.OnMessage(input.From, input.Message, now, Effects);
                     break;
@@ -170,13 +173,13 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool shares
     {
         var buffers = Buffers;
         Effect.StartOver? startOver = null;
-        while (buffers.Effects.List.Count > 0)
+        var effects = buffers.Effects.Entries;
+        while (effects.Count > 0)
         {
-            for (var i = 0; i < buffers.Effects.List.Count; i++)
+            for (var i = 0; i < effects.Count; i++)
             {
-                var effect = buffers.Effects.List[i];
-                if (effect is Effect.StartOver over) startOver = over;
-                else Apply(effect, buffers.Outgoing);
+                if (effects[i].Subject is Effect.StartOver over) startOver = over;
+                else Apply(effects[i], buffers.Outgoing);
             }
 
             buffers.Effects.Clear();
@@ -187,31 +190,31 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool shares
         // The host is notified only after the view in which the node no longer serves has been published.
         if (startOver is not null) OnStartOver(startOver.First);
         if (buffers.Outgoing.Count == 0) return;
-        Wiring.Actors.Peers.Tell(new ToNodes(buffers.Outgoing.ToArray()));
+        Wiring.Actors.Peers.Tell(buffers.Outgoing is [var only] ? only : new ToNodes(buffers.Outgoing.ToArray()));
         buffers.Outgoing.Clear();
     }
 
-    private void Apply(Effect effect, List<Effect.Send> outgoing)
+    private void Apply(EffectEntry effect, List<Effect.Send> outgoing)
     {
-        switch (effect)
+        switch (effect.Subject)
         {
-            case Effect.Send send when send.To == Wiring.Self:
-                Wiring.Deliver(Wiring.Self, send.Message);
+            case Message message when effect.To == Wiring.Self:
+                Wiring.Deliver(Wiring.Self, message);
                 break;
-            case Effect.Send send:
-                outgoing.Add(send);
+            case Message message:
+                outgoing.Add(new Effect.Send(effect.To, message));
                 break;
-            case Effect.Write write:
-                Write(write.Id, write.Changes);
+            case Observation observation:
+                Wiring.Observe(observation);
                 break;
-            case Effect.Reply reply:
-                OnReply(reply.Request, reply.Outcome);
-                break;
-            case Effect.Observe observe:
-                Wiring.Observe(observe.Observation);
+            case Outcome outcome:
+                OnReply(new RequestId(effect.Id), outcome);
                 break;
             case Effect.Publish publish:
                 Wiring.Publish(publish.View);
+                break;
+            case IReadOnlyList<StoreChange> changes:
+                Write(new WriteId(effect.Id), changes);
                 break;
         }
     }

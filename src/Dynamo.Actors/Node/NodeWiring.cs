@@ -135,6 +135,8 @@ internal sealed class NodeWiring : IMailboxes
     void IMailboxes.Send(MachineKind machine, NodeId from, Message message)
     {
         if (message is RowsChanged changed) Watches.Report(changed);
+        else if (machine is MachineKind.Coordinator or MachineKind.Consensus && from == Self)
+            ActorOf(machine).Tell(message);
         else ActorOf(machine).Tell(new FromNode(from, message));
     }
 

@@ -1,3 +1,5 @@
+using System.Collections;
+
 namespace Dynamo.Core;
 
 /// <summary>The ordered list of actions that a state machine requests in response to an input.</summary>
@@ -9,43 +11,58 @@ namespace Dynamo.Core;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Effects
 {
-    // Cached, because every replica read and write emits one.
-    private static readonly Effect.Observe Read = new(Observation.ReplicaRead.Instance);
-    private static readonly Effect.Observe Written = new(Observation.ReplicaWritten.Instance);
-
-    private readonly List<Effect> _list = [];
-
     /// <summary>The effects so far, oldest first.</summary>
-    public IReadOnlyList<Effect> List => _list;
+    public IReadOnlyList<Effect> List => field ??= new EffectList(Entries);
+
+    /// <summary>The same effects as <see cref="List"/>, which allocates an object for each one that is read.</summary>
+    internal List<EffectEntry> Entries { get; } = [];
 
     /// <summary>Sends a message to a node, possibly this one. It may be lost, delayed or duplicated.</summary>
-    public void Send(NodeId to, Message message) => _list.Add(new Effect.Send(to, message));
+    public void Send(NodeId to, Message message) => Entries.Add(new(message, To: to));
 
     /// <summary>Responds to a client request.</summary>
-    public void Reply(RequestId request, Outcome outcome) => _list.Add(new Effect.Reply(request, outcome));
+    public void Reply(RequestId request, Outcome outcome) => Entries.Add(new(outcome, Id: request.Value));
 
     /// <summary>Applies changes to the local store atomically; <c>OnWritten(id)</c> reports the result.</summary>
     public void Write(WriteId id, params IReadOnlyList<StoreChange> changes) =>
-        _list.Add(new Effect.Write(id, changes));
+        Entries.Add(new(changes, Id: id.Value));
 
     /// <summary>Reports an event for metrics and logs.</summary>
-    public void Observe(Observation observation) => _list.Add(observation switch
-    {
-        Observation.ReplicaRead => Read,
-        Observation.ReplicaWritten => Written,
-        _ => new Effect.Observe(observation),
-    });
+    public void Observe(Observation observation) => Entries.Add(new(observation));
 
     /// <summary>Stops this node, wipes its store, applies <paramref name="first"/> and restarts the node.</summary>
-    public void StartOver(IReadOnlyList<StoreChange> first) => _list.Add(new Effect.StartOver(first));
+    public void StartOver(IReadOnlyList<StoreChange> first) => Entries.Add(new(new Effect.StartOver(first)));
 
     /// <summary>Publishes a new cluster view to this node's state machines.</summary>
-    internal void Publish(ClusterView view) => _list.Add(new Effect.Publish(view));
-
-    internal void Add(Effect effect) => _list.Add(effect);
+    internal void Publish(ClusterView view) => Entries.Add(new(new Effect.Publish(view)));
 
     /// <summary>Empties the list so that it can be reused for the next input.</summary>
-    public void Clear() => _list.Clear();
+    public void Clear() => Entries.Clear();
+
+    private sealed class EffectList(List<EffectEntry> entries) : IReadOnlyList<Effect>
+    {
+        public int Count => entries.Count;
+
+        public Effect this[int index] => entries[index].ToEffect();
+
+        public IEnumerator<Effect> GetEnumerator() => entries.Select(static entry => entry.ToEffect()).GetEnumerator();
+
+        IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+    }
+}
+
+/// <summary>An <see cref="Effect"/> as a value. The type of its subject determines its kind.</summary>
+/// <remarks><c>To</c> is the destination of a message, and <c>Id</c> the id of a request or write.</remarks>
+internal readonly record struct EffectEntry(object Subject, NodeId To = default, ulong Id = 0)
+{
+    public Effect ToEffect() => Subject switch
+    {
+        Message message => new Effect.Send(To, message),
+        Observation observation => new Effect.Observe(observation),
+        Outcome outcome => new Effect.Reply(new RequestId(Id), outcome),
+        Effect effect => effect,
+        _ => new Effect.Write(new WriteId(Id), (IReadOnlyList<StoreChange>)Subject),
+    };
 }
 
 /// <summary>An action that a state machine requests from its host.</summary>

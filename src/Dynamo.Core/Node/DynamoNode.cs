@@ -299,7 +299,7 @@ public sealed partial class DynamoNode
         if (_watch is not { Machine: WatchService service } mailbox) return null;
         var discarded = new Effects();
         foreach (var queued in _queued.FindAll(input => input.Mailbox == mailbox)) queued.Input(service, now, discarded);
-        foreach (var reply in discarded.List.OfType<Effect.Reply>()) effects.Add(reply);
+        effects.Entries.AddRange(discarded.Entries.Where(static effect => effect.Subject is Outcome));
         service.Stop(effects);
         var owed = _replicas.Values.Select(static replica => ((Replica)replica.Machine).TakeUnreportedChanges())
             .Append(((_consensus?.Machine as ConsensusHold)?.Machine as ConsensusMachine)?.TakeUnreportedChanges());
@@ -413,38 +413,37 @@ public sealed partial class DynamoNode
     // Gives writes node-wide ids, delivers local messages directly, and routes remote ones through the gate.
     private void ApplyEffects(Mailbox mailbox, Effects effects)
     {
-        List<Effect.Send>? outgoing = null;
-        foreach (var effect in _stepEffects.List)
+        List<EffectEntry>? outgoing = null;
+        foreach (var effect in _stepEffects.Entries)
         {
-            switch (effect)
+            switch (effect.Subject)
             {
-                case Effect.Send send when send.To == Self:
-                    if (Loopback(send.Message) is { } message) _machines.Deliver(Self, message, _router);
+                case Message sent when effect.To == Self:
+                    if (Loopback(sent) is { } message) _machines.Deliver(Self, message, _router);
                     break;
-                case Effect.Send send when mailbox == _gate:
-                    effects.Send(send.To, _fenceGate.Stamp(send.To, send.Message));
+                case Message sent when mailbox == _gate:
+                    effects.Send(effect.To, _fenceGate.Stamp(effect.To, sent));
                     break;
-                case Effect.Send send:
-                    (outgoing ??= []).Add(send);
+                case Message:
+                    (outgoing ??= []).Add(effect);
                     break;
-                case Effect.Write write:
+                case IReadOnlyList<StoreChange> changes:
                     var id = new WriteId(++_nextWrite);
-                    _writes.Add(id, (mailbox, write.Id));
-                    effects.Write(id, write.Changes);
-                    _hasChangedStore |= write.Changes.Count > 0;
+                    _writes.Add(id, (mailbox, new WriteId(effect.Id)));
+                    effects.Write(id, changes);
+                    _hasChangedStore |= changes.Count > 0;
                     break;
                 case Effect.Publish publish:
                     NodeMachines.Publish(publish.View, _router);
                     break;
                 default:
-                    effects.Add(effect);
-                    if (effect is Effect.Observe { Observation: var observation })
-                        NodeMachines.OnObserved(observation, _router);
+                    effects.Entries.Add(effect);
+                    if (effect.Subject is Observation observation) NodeMachines.OnObserved(observation, _router);
                     break;
             }
         }
 
-        if (outgoing is not null) Enqueue(_gate, (_, _, e) => outgoing.ForEach(send => e.Send(send.To, send.Message)));
+        if (outgoing is not null) Enqueue(_gate, (_, _, e) => e.Entries.AddRange(outgoing));
     }
 
     private void UpdateDeadline(Mailbox mailbox)
