@@ -20,9 +20,15 @@ namespace Dynamo.Core;
 /// </remarks>
 public sealed class Ring
 {
+    // Bounds the memory of the cache in a ring with many partitions.
+    private const int MaxCachedLists = 1024;
+
     private readonly ushort[] _owners;
     private readonly NodeId[] _nodes;
     private readonly int[] _shares;
+
+    // The latest preference list of each partition. Threads may race to fill it, because no list is ever modified.
+    private NodeId[]?[]? _lists;
 
     /// <summary>Creates a ring from an assignment of partitions.</summary>
     /// <param name="members">Every member, in any order; 1 or more.</param>
@@ -86,11 +92,17 @@ public sealed class Ring
     /// <summary>Returns the first <paramref name="count"/> nodes of a partition's preference list.</summary>
     public ImmutableArray<NodeId> PreferenceList(PartitionId partition, int count)
     {
+        var lists = _lists ??= new NodeId[Math.Min(_owners.Length, MaxCachedLists)][];
+        var isCached = partition.Index < lists.Length;
+        if (isCached && lists[partition.Index] is { } known && known.Length == Math.Min(count, _nodes.Length))
+            return ImmutableCollectionsMarshal.AsImmutableArray(known);
+
         Span<int> indexes = stackalloc int[Math.Min(count, 64)];
         if (count > 64) indexes = new int[Math.Min(count, _nodes.Length)];
         var found = PreferenceList(partition, indexes);
         var nodes = new NodeId[found];
         for (var i = 0; i < found; i++) nodes[i] = _nodes[indexes[i]];
+        if (isCached) lists[partition.Index] = nodes;
         return ImmutableCollectionsMarshal.AsImmutableArray(nodes);
     }
 
