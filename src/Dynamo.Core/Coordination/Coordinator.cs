@@ -280,10 +280,11 @@ public sealed class Coordinator : INodeMachine
         if (outcome is not null) Respond(request, outcome, now, effects);
         if (request.IsFinished)
         {
-            _inFlight.Remove(request.Origin.Id);
+            var wasInFlight = _inFlight.Remove(request.Origin.Id);
             if (request is InFlightRecovery recovery) _recoveries.Remove(recovery.Row);
             DropFinishedDeadlines();
             if (request.PredatesRingState && --_earlierRequests == 0) ReportEnded(effects);
+            if (wasInFlight && request is InFlightConsistent consistent) consistent.Recycle();
         }
         else if (request.Deadline is var deadline && deadline < request.ScheduledTimer)
         {
@@ -363,7 +364,7 @@ public sealed class Coordinator : INodeMachine
     {
         var requested = UpdateRequest.Read(received);
         var request = CreateInFlight(requested, origin);
-        var rejection = _drain is null ? Validate(requested) : new NotReady($"{_self} is stopping.");
+        var rejection = _drain is null ? Validate(requested, request) : new NotReady($"{_self} is stopping.");
         // The sender of a forwarded put has checked the disks, and would store hints after a rejection.
         if (origin.ReplyTo.IsOwnClient || requested is MergeRequest)
             rejection ??= LowDisks.Reject(requested, View!, now);
@@ -401,7 +402,8 @@ public sealed class Coordinator : INodeMachine
 
     private InFlightRequest CreateInFlight(ClientRequest request, RequestOrigin origin) => request switch
     {
-        GetRequest get when View?.ConsistentTypeOf(get.Key.Bucket) is not null => new InFlightConsistent(_node, origin, get),
+        GetRequest get when View?.ConsistentTypeOf(get.Key.Bucket) is not null =>
+            InFlightConsistent.For(_node, origin, get),
         GetRequest get => new InFlightGet(_node, origin, get),
         OwnerReadRequest read => new InFlightOwnerRead(_node, origin, read),
         UpdateRequest update => new InFlightUpdate(_node, origin, update),
@@ -410,7 +412,7 @@ public sealed class Coordinator : INodeMachine
         DeleteRequest delete =>
             new InFlightPut(_node, origin, "delete", new PutRequest(delete.Key, delete.Context, null, delete.Options)),
         IncrementRequest add => new InFlightIncrement(_node, origin, add),
-        ConsistentWriteRequest write => new InFlightConsistent(_node, origin, write),
+        ConsistentWriteRequest write => InFlightConsistent.For(_node, origin, write),
         CommitRequest commit => new InFlightCommit(_node, origin, commit),
         ReadTogetherRequest read => new InFlightReadTogether(_node, origin, read),
         RangeReadRequest range => new InFlightRange(_node, origin, range),
@@ -439,7 +441,7 @@ public sealed class Coordinator : INodeMachine
         foreach (var request in _inFlight.Values.Where(static r => r.HeldRequest is not null).OrderBy(static r => r.Origin.Id.Value).ToList())
         {
             var requested = request.Release(now);
-            if (Validate(requested) is { } rejection)
+            if (Validate(requested, request) is { } rejection)
             {
                 Respond(request, rejection, now, effects);
             }
@@ -454,13 +456,19 @@ public sealed class Coordinator : INodeMachine
     }
 
     // Returns the error for a request that can be rejected without reading or sending anything.
-    private Outcome? Validate(ClientRequest request)
+    private Outcome? Validate(ClientRequest request, InFlightRequest inFlight)
     {
         if (View is null) return new NotReady("The node has not loaded its cluster membership yet.");
         if (request is SafetyRequest) return null;
         if (View.Rings?.NotServingError is { } notServing) return new NotReady(notServing.Message);
         if (View.SelfIndex < 0) return new NotReady($"{_self} is not a member of the cluster.");
-        if (TimeoutOf(request) is { } requested && (requested < TimeSpan.FromMilliseconds(1) || requested > TimeSpan.FromHours(1)))
+        var timeout = request switch
+        {
+            PutRequest put => put.Options.Timeout,
+            DeleteRequest delete => delete.Options.Timeout ?? delete.ReadOptions.Timeout,
+            _ => inFlight.RequestedTimeout,
+        };
+        if (timeout < TimeSpan.FromMilliseconds(1) || timeout > TimeSpan.FromHours(1))
             return new BadRequest("The timeout must be 1 millisecond to 1 hour.");
         if ((TransactionChecks.RejectMalformed(request, _settings) ?? BucketTypes.Reject(request, View)
             ?? TableType.Reject(request)
@@ -475,28 +483,6 @@ public sealed class Coordinator : INodeMachine
             return new TooLarge($"The value has {value.Body.Length} bytes; at most {_settings.MaxValueBytes} are allowed.");
         return value.Validate() is { } error ? new BadRequest(error.Message) : null;
     }
-
-    private static TimeSpan? TimeoutOf(ClientRequest request) => request switch
-    {
-        GetRequest get => get.Options.Timeout,
-        OwnerReadRequest read => read.Options.Timeout,
-        PutRequest put => put.Options.Timeout,
-        ConsistentWriteRequest write => write.Options.Timeout,
-        CommitRequest commit => commit.Timeout,
-        ReadTogetherRequest read => read.Timeout,
-        RangeReadRequest range => range.Timeout,
-        ScanRequest scan => scan.Timeout,
-        NearestRequest nearest => nearest.Timeout,
-        LogRequest log => log.Timeout,
-        AcceptLossRequest accept => accept.Timeout,
-        VersionLimitRequest limit => limit.Timeout,
-        UpdateRequest update => update.Options.Timeout,
-        DeleteRequest delete => delete.Options.Timeout ?? delete.ReadOptions.Timeout,
-        IncrementRequest increment => increment.Options.Timeout,
-        ListRequest list => list.Timeout,
-        FindRequest find => find.Timeout,
-        _ => null,
-    };
 
     private void OnForward(NodeId from, ForwardPut forward, Instant now, Effects effects)
     {

@@ -23,6 +23,9 @@ public sealed record GetRequest(Key Key, GetOptions Options) : ClientRequest
     /// not serialized. The tombstone is in <see cref="NotFound.Record"/>.
     /// </remarks>
     internal bool NamesTombstone { get; init; }
+
+    /// <summary>Whether the outcome for a consistent key may have an empty context. It is not serialized.</summary>
+    internal bool OmitsContext { get; init; }
 }
 
 /// <summary>A read of one owner's replica in a client-coordinated get; see <see cref="OwnerRead"/>.</summary>

@@ -26,11 +26,12 @@ internal static class ConsistentContexts
             : node.Contexts.Encode(key, CausalContext.Empty);
 
     /// <summary>Returns the <see cref="Found"/> or <see cref="NotFound"/> for a key's committed record.</summary>
-    public static Outcome OutcomeOf(this CoordinatingNode node, Key key, Record record, bool includeRecord = false)
+    public static Outcome OutcomeOf(
+        this CoordinatingNode node, Key key, Record record, bool includeRecord = false, bool omitContext = false)
     {
         var included = includeRecord ? record.VersionsOnly() : null;
         return record.Siblings is [{ IsTombstone: false } value]
-            ? new Found(record.Siblings, node.ContextOf(key, value.Dot)) { Record = included }
-            : new NotFound(node.ContextOf(key, null), DeletedAt: null) { Record = included };
+            ? new Found(record.Siblings, omitContext ? null : node.ContextOf(key, value.Dot)) { Record = included }
+            : new NotFound(omitContext ? null : node.ContextOf(key, null), DeletedAt: null) { Record = included };
     }
 }

@@ -11,19 +11,16 @@ internal sealed class InFlightConsistent : InFlightCalls
     private static readonly TimeSpan FirstLockWait = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan MaxLockWait = TimeSpan.FromMilliseconds(100);
 
-    private readonly Key _key;
-    private readonly GetRequest? _get;
-    private readonly ConsistentWriteRequest? _write;
+    private readonly Action<CallResult> _onResponse;
+    private Key _key = null!;
+    private GetRequest? _get;
+    private ConsistentWriteRequest? _write;
     private ConsistentOperation _operation = ConsistentOperation.Read;
     private int _lockWaits;
     private VersionAgeQuery? _ageQuery;
 
-    public InFlightConsistent(CoordinatingNode node, RequestOrigin origin, GetRequest get)
-        : base(node, origin, "get", get.Options.Timeout) => (_key, _get) = (get.Key, get);
-
-    public InFlightConsistent(CoordinatingNode node, RequestOrigin origin, ConsistentWriteRequest write)
-        : base(node, origin, write.Value is null ? "delete" : "put", write.Options.Timeout) =>
-        (_key, _write) = (write.Key, write);
+    private InFlightConsistent(CoordinatingNode node)
+        : base(node, default, "", null) => _onResponse = OnResponse;
 
     public override Key Key => _key;
 
@@ -32,6 +29,25 @@ internal sealed class InFlightConsistent : InFlightCalls
     public override bool IsReadOnly => _write is null;
 
     protected override Instant NextDeadline => _ageQuery?.Deadline ?? base.NextDeadline;
+
+    /// <summary>Returns the state machine for a get or a write, which may be a recycled one.</summary>
+    public static InFlightConsistent For(CoordinatingNode node, RequestOrigin origin, ClientRequest request)
+    {
+        var (get, write) = (request as GetRequest, request as ConsistentWriteRequest);
+        var started = node.SpareRequests.TryPop(out var spare) ? spare : new InFlightConsistent(node);
+        if (write is null) started.Reset(origin, "get", get!.Options.Timeout);
+        else started.Reset(origin, write.Value is null ? "delete" : "put", write.Options.Timeout);
+        (started._key, started._get, started._write) = (get?.Key ?? write!.Key, get, write);
+        return started;
+    }
+
+    /// <summary>Drops the values of a finished request, and keeps the object for a later one.</summary>
+    public void Recycle()
+    {
+        (_key, _get, _write, _operation) = (null!, null, null, ConsistentOperation.Read);
+        (_lockWaits, _ageQuery, Result) = (0, null, null);
+        if (Node.SpareRequests.Count < CoordinatingNode.MaxSpares) Node.SpareRequests.Push(this);
+    }
 
     public override void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
@@ -50,7 +66,7 @@ internal sealed class InFlightConsistent : InFlightCalls
     {
         if (_write is not { } write)
         {
-            this.ReadCommitted(_key, ConsistentOperation.Read, OnRead);
+            Call(_key, _operation, _onResponse);
             return;
         }
 
@@ -74,6 +90,13 @@ internal sealed class InFlightConsistent : InFlightCalls
         if (Result is null) Write();
     }
 
+    private void OnResponse(CallResult result)
+    {
+        if (_write is not null) OnWritten(result);
+        else if (result.Record.Intent is null) OnRead(result);
+        else this.Interpret(_key, result, OnRead);
+    }
+
     private void OnRead(CallResult read)
     {
         var (record, options) = (read.Record, _get!.Options);
@@ -84,10 +107,11 @@ internal sealed class InFlightConsistent : InFlightCalls
             Result = new NotFound(Node.ContextOf(_key, tombstone.Dot), null) { Record = record.VersionsOnly() };
         else
             Result = Expiry.AsRequested(
-                Node.OutcomeOf(_key, record, options.IncludeRecord), options, Node.View!.PropertiesOf(_key.Bucket));
+                Node.OutcomeOf(_key, record, options.IncludeRecord, _get.OmitsContext), options,
+                Node.View!.PropertiesOf(_key.Bucket));
     }
 
-    private void Write() => Call(_key, _operation, OnWritten);
+    private void Write() => Call(_key, _operation, _onResponse);
 
     private void OnWritten(CallResult result)
     {
@@ -117,9 +141,10 @@ internal sealed class InFlightConsistent : InFlightCalls
 
     private Stored WriteOutcome(ConsistentWriteRequest write, Record record)
     {
-        var written = record.Siblings[0] with { Value = write.Value };
-        var value = written.IsTombstone ? null : written;
-        return new Stored(Node.ContextOf(_key, value?.Dot), write.Options.ReturnBody && value is not null ? [value] : [])
+        var written = record.Siblings[0];
+        var returnsBody = write is { Options.ReturnBody: true, Value: not null };
+        var context = Node.ContextOf(_key, write.Value is null ? null : written.Dot);
+        return new Stored(context, returnsBody ? [written with { Value = write.Value }] : [])
         {
             Version = (long)written.Dot.Counter,
         };

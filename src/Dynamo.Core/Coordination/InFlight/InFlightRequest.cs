@@ -20,6 +20,8 @@ internal abstract class InFlightRequest(CoordinatingNode node, RequestOrigin ori
     /// <summary>The operation's name in metrics and traces.</summary>
     public string Operation => operation;
 
+    public TimeSpan? RequestedTimeout => timeout;
+
     /// <summary>The request while it waits for the node to confirm the current ring, otherwise null.</summary>
     public ClientRequest? HeldRequest { get; private set; }
 
@@ -78,6 +80,15 @@ internal abstract class InFlightRequest(CoordinatingNode node, RequestOrigin ori
         HeldRequest = null;
         _queuedSince = now;
         return held;
+    }
+
+    /// <summary>Gives a finished request the state of a new one with these arguments.</summary>
+    protected virtual void Reset(RequestOrigin newOrigin, string newOperation, TimeSpan? newTimeout)
+    {
+        (origin, operation, timeout) = (newOrigin, newOperation, newTimeout);
+        (_queuedSince, _lag, RequestDeadline, ScheduledTimer) = (origin.At, null, default, Instant.Never);
+        (HeldRequest, Rejection) = (null, null);
+        HasResponded = IsOpen = IsShed = PredatesRingState = false;
     }
 
     public abstract void Start(Instant now, Effects effects);
@@ -164,6 +175,9 @@ internal readonly record struct RequestOrigin(RequestId Id, ReplyAddress ReplyTo
 /// <summary>The node state that all requests in flight share.</summary>
 internal sealed class CoordinatingNode(NodeId self, NodeSettings settings, ContextCodec contexts)
 {
+    /// <summary>The limit on <see cref="SpareCalls"/> and on <see cref="SpareRequests"/>.</summary>
+    public const int MaxSpares = 512;
+
     public NodeId Self => self;
 
     public NodeSettings Settings => settings;
@@ -180,6 +194,12 @@ internal sealed class CoordinatingNode(NodeId self, NodeSettings settings, Conte
     public Publishers Publishers => field ??= new Publishers(this);
 
     public ContendedKeys Contended { get; } = new();
+
+    /// <summary>Ended calls and requests, for reuse. Responses and timers refer to them only by id.</summary>
+    public Stack<VoterCall> SpareCalls { get; } = new();
+
+    /// <inheritdoc cref="SpareCalls"/>
+    public Stack<InFlightConsistent> SpareRequests { get; } = new();
 
     /// <inheritdoc cref="Coordinator.Open"/>
     public int Open { get; set; }
