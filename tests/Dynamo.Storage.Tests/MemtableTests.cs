@@ -41,7 +41,7 @@ public sealed class MemtableTests : IDisposable
             {
                 var id = ids[percentOfPuts == 0 ? step % ids.Length : random.Next(ids.Length)];
                 Assert.Equal(model.TryGetValue(id, out var row) ? row : null, memtable.Find(id));
-                if (random.Next(100) < percentOfPuts) memtable.Put(id, model[id] = RandomRow(random), [], []);
+                if (random.Next(100) < percentOfPuts) memtable.Put(id, model[id] = RandomRow(random));
                 else if (model.Remove(id)) memtable.Remove(id);
                 if (step % 100 == 0) AssertScans(memtable, model, id, limit: random.Next(1, 500));
             }
@@ -80,7 +80,9 @@ public sealed class MemtableTests : IDisposable
                 List<IndexedTerm> terms = [.. Enumerable.Range(0, random.Next(4)).Select(_ => RandomTerm())
                     .DistinctBy(static term => (term.Field, term.Term[0]))];
                 terms.Sort(IndexedTerm.Compare);
-                memtable.Put(id, RandomRow(random), terms, body);
+                var buffer = new TermBuffer();
+                foreach (var (field, term, ends) in terms) buffer.Add(field, term, ends);
+                memtable.Put(id, RandomRow(random), LoggedTerms.Append(buffer, body, new WireWriter()));
                 model[id] = (terms, IndexRows.VersionsOf(body));
             }
             else if (model.Remove(id))
@@ -93,8 +95,9 @@ public sealed class MemtableTests : IDisposable
 
         Assert.Equal(model.Values.Sum(static row => row.Terms.Count), _segments.Sum(static s => s.LiveTerms));
 
+        // The last two fields have opposite orders in UTF-8 and in UTF-16.
         IndexedTerm RandomTerm() => new(
-            random.Next(2) == 0 ? "f" : "fü",
+            random.GetItems<string>(["f", "fü", "f\uFF21", "f\U0001F600"], 1)[0],
             [(byte)random.Next(30), .. new byte[random.Next(100) < percentOfLongTerms ? random.Next(40_000) : 0]],
             random.NextInt64());
 
@@ -124,9 +127,9 @@ public sealed class MemtableTests : IDisposable
         var (table, random) = (new LoggedRowTable(entries), new Random(1));
         RecordRow[] ids =
             [.. Enumerable.Range(0, 20_000).Select(static i => new RecordRow(P0, Key.Of("b", $"{i:00000}")))];
-        foreach (var id in ids) table.Put(id, RandomRow(random));
+        foreach (var id in ids) table.Put(id, RandomRow(random), default, out _);
         foreach (var (index, id) in ids.Index())
-            if (index % 100 != 0) table.Remove(id);
+            if (index % 100 != 0) table.Remove(id, out _);
 
         Assert.Equal(200, table.From(P0, null).Count());
         Assert.InRange(entries.From(default).Last().Page + 1, 1, 4);

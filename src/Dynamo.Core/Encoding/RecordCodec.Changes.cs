@@ -23,7 +23,7 @@ public static partial class RecordCodec
     private const byte ExpiryFlag = 1, TransactionFlag = 2, StubFlag = 4;
 
     /// <summary>Returns whether an encoded record has pending changes or a captured intent.</summary>
-    internal static bool IsCaptured(ReadOnlySpan<byte> record) => LogsOf(record) is not null;
+    internal static bool IsCaptured(ReadOnlySpan<byte> record) => ReadLogTerms(record, t_terms ??= new()).Count > 0;
 
     /// <summary>Returns whether an encoded record or its version metadata is a captured or locked tombstone.</summary>
     internal static bool IsCapturedTombstone(ReadOnlySpan<byte> record)
@@ -167,17 +167,20 @@ public static partial class RecordCodec
         return changes;
     }
 
-    // Returns the distinct logs of a record's intent and pending changes, or null if there are none.
-    private static List<LogId>? LogsOf(ReadOnlySpan<byte> record)
+    // Fills a buffer with the terms of the logs of a record's intent and pending changes, which may repeat.
+    private static TermBuffer ReadLogTerms(ReadOnlySpan<byte> record, TermBuffer logs)
     {
+        logs.Clear();
         var from = new WireReader(record);
-        List<LogId>? logs = CaptureOfIntent(ref from, out _) is { } capture ? [capture.Log] : null;
+        var previous = CaptureOfIntent(ref from, out _)?.Log;
+        previous?.AddTerm(logs);
         if (!HasChanges(from.Rest)) return logs;
         from = new WireReader(SkipPending(ref from));
         for (var left = from.Count(MaxChanges); left > 0 && !from.Failed; left--)
         {
             var log = ReadLog(ref from);
-            if (logs?.Contains(log) != true) (logs ??= new(1)).Add(log);
+            if (log != previous) log.AddTerm(logs);
+            previous = log;
             from.Number();
             from.Number();
             var flags = from.Byte();

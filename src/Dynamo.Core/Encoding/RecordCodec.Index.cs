@@ -6,16 +6,21 @@ namespace Dynamo.Core;
 // Reads secondary index fields from an encoded record without decoding its values.
 public static partial class RecordCodec
 {
-    /// <summary>Returns the distinct index terms of a record's live siblings and intent, or null for none.</summary>
-    internal static List<IndexedTerm>? TermsOf(ReadOnlySpan<byte> record)
+    [ThreadStatic]
+    private static TermBuffer? t_terms;
+
+    /// <summary>Returns a copy of the terms that <see cref="ReadTerms"/> finds.</summary>
+    internal static IndexedTerm[] TermsOf(ReadOnlySpan<byte> record) => ReadTerms(record, t_terms ??= new()).ToArray();
+
+    /// <summary>Fills a buffer with the sorted, distinct terms of a record's live siblings, intent and logs.</summary>
+    internal static TermBuffer ReadTerms(ReadOnlySpan<byte> record, TermBuffer found)
     {
-        if (IsRowSet(record)) return null;
+        found.Clear();
+        if (IsRowSet(record)) return found;
         var from = new WireReader(record);
         SkipRanges(ref from);
-        var found = LogsOf(record)?.ConvertAll(static log => new IndexedTerm(LogId.Field, log.Term(), long.MaxValue));
-        if (HeadOfIntent(record) is { IsEmpty: false } intended)
-            foreach (var term in IndexedValue.TermsIn(intended))
-                (found ??= []).Add(new IndexedTerm(IndexedValue.Field, term, long.MaxValue));
+        ReadLogTerms(record, found);
+        IndexedValue.AddTerms(HeadOfIntent(record), long.MaxValue, found);
         for (var siblings = from.Count(MaxSiblings); siblings > 0 && !from.Failed; siblings--)
         {
             SkipDot(ref from);
@@ -23,13 +28,12 @@ public static partial class RecordCodec
             var kind = ReadKind(ref from, out var expiresAt);
             if (kind is not (Plain or Expiring)) continue;
             var ends = expiresAt == 0 ? long.MaxValue : expiresAt;
-            if (ReadIndexEntries(ref from, out var head) is { } entries) AddTerms(entries, ends, found ??= []);
-            if (head.IsEmpty) continue;
-            foreach (var term in IndexedValue.TermsIn(head))
-                (found ??= []).Add(new IndexedTerm(IndexedValue.Field, term, ends));
+            if (ReadIndexEntries(ref from, out var head) is { } entries) AddTerms(entries, ends, found);
+            IndexedValue.AddTerms(head, ends, found);
         }
 
-        return found is { Count: > 0 } ? Deduplicate(found) : null;
+        found.SortDistinct();
+        return found;
     }
 
     /// <summary>Returns one term's <see cref="IndexedTerm.Ends"/>, or null if the record lacks the term.</summary>
@@ -65,24 +69,13 @@ public static partial class RecordCodec
 
     private static bool HasLogTerm(ReadOnlySpan<byte> record, ReadOnlySpan<byte> term)
     {
-        foreach (var log in LogsOf(record) ?? [])
-            if (term.SequenceEqual(log.Term())) return true;
+        var logs = ReadLogTerms(record, t_terms ??= new());
+        for (var i = 0; i < logs.Count; i++)
+            if (term.SequenceEqual(logs.At(i, out _, out _))) return true;
         return false;
     }
 
-    // A term that occurs in several siblings keeps the latest expiry time.
-    private static List<IndexedTerm> Deduplicate(List<IndexedTerm> found)
-    {
-        if (found.Count == 1) return found;
-        found.Sort(static (x, y) => IndexedTerm.Compare(x, y) is var order and not 0 ? order : y.Ends.CompareTo(x.Ends));
-        var kept = 1;
-        for (var next = 1; next < found.Count; next++)
-            if (IndexedTerm.Compare(found[kept - 1], found[next]) != 0) found[kept++] = found[next];
-        found.RemoveRange(kept, found.Count - kept);
-        return found;
-    }
-
-    private static void AddTerms(List<(string Name, string Text)> entries, long expiry, List<IndexedTerm> found)
+    private static void AddTerms(List<(string Name, string Text)> entries, long expiry, TermBuffer found)
     {
         var latin = entries.Find(static entry => entry.Name == IndexText.Latin).Text?.Split('\n') ?? [];
         foreach (var (name, text) in entries)
@@ -90,7 +83,7 @@ public static partial class RecordCodec
             {
                 if (IndexField.IsOfAll(field) || IndexField.Validate(field) is not null
                     || !IndexField.TryRead(field, written, out var term)) continue;
-                found.Add(new IndexedTerm(field, term, expiry));
+                found.Add(field, term, expiry);
             }
     }
 

@@ -7,8 +7,10 @@ namespace Dynamo.Core;
 public readonly record struct IndexedTerm(string Field, byte[] Term, long Ends)
 {
     /// <summary>Compares by field and then by term, ignoring the expiry.</summary>
-    public static int Compare(IndexedTerm x, IndexedTerm y) =>
-        string.CompareOrdinal(x.Field, y.Field) is var byField and not 0 ? byField : x.Term.AsSpan().SequenceCompareTo(y.Term);
+    public static int Compare(IndexedTerm x, IndexedTerm y) => CompareParts(x.Field, x.Term, y.Field, y.Term);
+
+    internal static int CompareParts(string xField, ReadOnlySpan<byte> x, string yField, ReadOnlySpan<byte> y) =>
+        string.CompareOrdinal(xField, yField) is var byField and not 0 ? byField : x.SequenceCompareTo(y);
 }
 
 /// <summary>A position in a secondary index, ordered by the bytes of the term and then of the key's name.</summary>

@@ -45,8 +45,15 @@ internal static class IndexedValue
         value.ContentType == ContentType ? value.Body[HeadOf(value.Body.Span).Length..] : value.Body;
 
     /// <summary>Returns the terms in a value's body, in the order in which they were given.</summary>
-    public static List<byte[]> TermsOf(Value value) =>
-        value.ContentType == ContentType ? TermsIn(HeadOf(value.Body.Span)) : [];
+    public static List<byte[]> TermsOf(Value value)
+    {
+        if (value.ContentType != ContentType) return [];
+        var from = new WireReader(HeadOf(value.Body.Span));
+        var count = from.Count(MaxTerms);
+        var terms = new List<byte[]>(count);
+        while (terms.Count < count) terms.Add(from.Bytes(FindRequest.MaxTermBytes).ToArray());
+        return terms;
+    }
 
     /// <summary>Returns whether a value's body has a term.</summary>
     public static bool Has(Value value, ReadOnlySpan<byte> term) =>
@@ -60,15 +67,13 @@ internal static class IndexedValue
         return from.Failed ? default : body[..from.Position];
     }
 
-    /// <summary>Decodes the result of <see cref="HeadOf"/>.</summary>
-    public static List<byte[]> TermsIn(ReadOnlySpan<byte> head)
+    /// <summary>Adds the terms in the result of <see cref="HeadOf"/> to a buffer.</summary>
+    public static void AddTerms(ReadOnlySpan<byte> head, long ends, TermBuffer to)
     {
-        if (head.IsEmpty) return [];
+        if (head.IsEmpty) return;
         var from = new WireReader(head);
-        List<byte[]> terms = [];
         for (var left = from.Count(MaxTerms); left > 0; left--)
-            terms.Add(from.Bytes(FindRequest.MaxTermBytes).ToArray());
-        return terms;
+            to.Add(Field, from.Bytes(FindRequest.MaxTermBytes), ends);
     }
 
     /// <summary>Returns whether the result of <see cref="HeadOf"/> has a term.</summary>

@@ -8,7 +8,7 @@ public static class IndexRows
 
     /// <summary>Returns a record's distinct terms, sorted by <see cref="IndexedTerm.Compare"/>.</summary>
     /// <param name="record">The encoded record or its version metadata.</param>
-    public static IReadOnlyList<IndexedTerm> TermsOf(ReadOnlySpan<byte> record) => RecordCodec.TermsOf(record) ?? (IReadOnlyList<IndexedTerm>)[];
+    public static IReadOnlyList<IndexedTerm> TermsOf(ReadOnlySpan<byte> record) => RecordCodec.TermsOf(record);
 
     /// <summary>Returns the <see cref="IndexRow.Versions"/> of a record's rows.</summary>
     /// <param name="record">The encoded record or its version metadata.</param>
@@ -34,8 +34,8 @@ public static class IndexRows
         ArgumentNullException.ThrowIfNull(range);
         ArgumentNullException.ThrowIfNull(key);
         var bytes = RecordCodec.ToBytes(record);
-        if (key.Bucket != range.Bucket || RecordCodec.TermsOf(bytes) is not { } terms) yield break;
-        foreach (var term in terms)
+        if (key.Bucket != range.Bucket) yield break;
+        foreach (var term in RecordCodec.TermsOf(bytes))
         {
             var place = new IndexPlace(term.Term, key.Name.ToArray());
             if (term.Field == range.Field && range.Contains(place)) yield return new IndexRow(place, partition, VersionsOf(bytes), term.Ends);

@@ -22,14 +22,17 @@ internal readonly record struct LogId(ulong Value, int Shards)
     public const string Field = "Log_bin";
 
     /// <summary>Returns the index term of the rows that have a pending change or an intent for this log.</summary>
-    public byte[] Term()
+    public byte[] Term() => WriteTerm(stackalloc byte[sizeof(ulong)]).ToArray();
+
+    public void AddTerm(TermBuffer to) => to.Add(Field, WriteTerm(stackalloc byte[sizeof(ulong)]), long.MaxValue);
+
+    public override string ToString() => $"{Value:x16}";
+
+    private Span<byte> WriteTerm(Span<byte> term)
     {
-        var term = new byte[sizeof(ulong)];
         BinaryPrimitives.WriteUInt64BigEndian(term, Value);
         return term;
     }
-
-    public override string ToString() => $"{Value:x16}";
 }
 
 /// <summary>An instruction to record a write in a change log.</summary>

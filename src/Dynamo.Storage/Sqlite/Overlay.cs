@@ -103,12 +103,11 @@ internal sealed class Overlay(HintCounts counts, Func<HintRow, ulong?> stampInDa
             if (Hints.Newest(row) is not { } latest) continue;
             var chain = new Stack<Pending>();
             for (var at = latest; at is not null; at = at.Older) chain.Push(at);
-            var (before, stamp) = (latest.StampAfterChange, chain.Peek().StampBeforeChange);
+            var (before, stamp) = (latest.Stamps!.After, chain.Peek().Stamps!.Before);
             foreach (var at in chain)
             {
-                at.StampBeforeChange = stamp;
-                if (at.Write > upToWrite) stamp = StampAfter(at.Change, stamp);
-                at.StampAfterChange = stamp;
+                at.Stamps = new HintStamps(stamp, at.Write > upToWrite ? StampAfter(at.Change, stamp) : stamp);
+                stamp = at.Stamps.After;
             }
 
             counts.Add(row, HintCount(stamp) - HintCount(before));
@@ -132,11 +131,9 @@ internal sealed class Overlay(HintCounts counts, Func<HintRow, ulong?> stampInDa
     private void PushHint(HintRow row, long write, StoreChange change)
     {
         // Under the queue's lock, the database is current for any row that has no pending changes.
-        var previous = Hints.Newest(row) is { } latest ? latest.StampAfterChange : stampInDatabase(row);
-        var pushed = Hints.Push(row, write, change);
-        pushed.StampBeforeChange = previous;
-        pushed.StampAfterChange = StampAfter(change, previous);
-        counts.Add(row, HintCount(pushed.StampAfterChange) - HintCount(previous));
+        var previous = Hints.Newest(row) is { } latest ? latest.Stamps!.After : stampInDatabase(row);
+        var stamps = Hints.Push(row, write, change).Stamps = new HintStamps(previous, StampAfter(change, previous));
+        counts.Add(row, HintCount(stamps.After) - HintCount(previous));
     }
 
     private static HintRow RowOf(StoreChange change) => change switch

@@ -70,9 +70,9 @@ internal sealed class Pending(long write, StoreChange change, Pending? older)
         set => _older = value;
     }
 
-    /// <summary>For a hint change, the stamp of the row's hint before the change; null for no hint.</summary>
-    public ulong? StampBeforeChange { get; set; }
-
-    /// <summary>For a hint change, the stamp of the row's hint after the change; null for no hint.</summary>
-    public ulong? StampAfterChange { get; set; }
+    /// <summary>The effect of a hint change; null for other changes.</summary>
+    public HintStamps? Stamps { get; set; }
 }
+
+/// <summary>The stamps of a row's hint before and after a change; null for no hint.</summary>
+internal sealed record HintStamps(ulong? Before, ulong? After);

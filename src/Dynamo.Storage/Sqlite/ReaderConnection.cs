@@ -57,7 +57,7 @@ internal sealed class ReaderConnection(string path, SqliteOptions options, Large
         row.Bind(1, partition.Index).Bind(2, key.BucketUtf8).Bind(3, key.Name);
         using var reset = row.ResetOnExit();
         if (!row.Step()) return null;
-        var (packed, large) = (PackedRow.Of(copy, out _, new WireWriter()), row.NumberOrNull(5));
+        var (packed, large) = (PackedRow.Of(copy, new TermBuffer(), new WireWriter()), row.NumberOrNull(5));
         var inline = large is null ? packed.Body : RecordCodec.ToBytes(RecordCodec.OutlineOf(copy.Record));
         foreach (var generation in (ReadOnlySpan<ulong>)[row.Unsigned(2), copy.Generation])
         {

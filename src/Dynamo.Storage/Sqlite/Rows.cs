@@ -74,10 +74,13 @@ internal static class Rows
         return sum.Value;
     }
 
-    public static long MetadataChecksum(string name, ReadOnlySpan<byte> bytes)
+    public static long MetadataChecksum(string name, ReadOnlySpan<byte> bytes) =>
+        MetadataChecksum(Encoding.UTF8.GetBytes(name), bytes);
+
+    public static long MetadataChecksum(ReadOnlySpan<byte> name, ReadOnlySpan<byte> bytes)
     {
         var sum = new Checksum();
-        sum.Add(Encoding.UTF8.GetBytes(name));
+        sum.Add(name);
         sum.Add(bytes);
         return sum.Value;
     }
@@ -170,11 +173,11 @@ internal readonly record struct PackedRow(byte[] Body, ulong Generation, ulong F
     /// <summary>Packs a record, sharing its bytes.</summary>
     public static PackedRow Of(StoredRecord stored, RowKind kind) => new(RecordCodec.ToBytes(stored.Record), stored.Generation, stored.Floor, kind);
 
-    /// <summary>Packs a record, and returns its index terms.</summary>
-    public static PackedRow Of(StoredRecord stored, out IReadOnlyList<IndexedTerm> terms, WireWriter scratch)
+    /// <summary>Packs a record, and fills a buffer with its index terms.</summary>
+    public static PackedRow Of(StoredRecord stored, TermBuffer terms, WireWriter scratch)
     {
         var body = RecordCodec.ToBytes(stored.Record, scratch);
-        terms = IndexRows.TermsOf(body);
+        RecordCodec.ReadTerms(body, terms);
 
         // A tombstone has a term while it has pending changes.
         var kind = terms.Count > 0 ? RowKind.Indexed : stored.Record.IsDeleted ? RowKind.Deleted : RowKind.Plain;
@@ -185,8 +188,6 @@ internal readonly record struct PackedRow(byte[] Body, ulong Generation, ulong F
     public bool IsOutline { get; init; }
 
     public RowSize Size => new(Kind == RowKind.Deleted, Body.Length);
-
-    public IReadOnlyList<IndexedTerm> Terms() => Kind == RowKind.Indexed ? IndexRows.TermsOf(Body) : [];
 
     /// <summary>The record, which shares its bytes with the row.</summary>
     public StoredRecord Stored() => new(RecordCodec.OfBytes(Body), Generation, Floor);

@@ -22,6 +22,7 @@ internal sealed class TransactionRunner : IDisposable
     private readonly StoreTotals _totals;
     private readonly RowCache _cache;
     private readonly Func<WriterConnection> _connect;
+    private readonly Action<WriterConnection> _commitChanges;
     private readonly Checkpointer _checkpointer;
     private readonly RedoLog _log;
     private readonly WatermarkFile _watermark;
@@ -44,6 +45,7 @@ internal sealed class TransactionRunner : IDisposable
         _totals = totals;
         _cache = cache;
         _connect = () => new WriterConnection(path, options, cache, memtable, nextLargeId);
+        _commitChanges = CommitChanges;
         _connection = _connect();
         try
         {
@@ -101,7 +103,7 @@ internal sealed class TransactionRunner : IDisposable
         _unsavedCommits++;
         _schedule.OnWrite(Now);
         LeaveRoomForFlush();
-        var error = Attempt(CommitChanges, _options.BeforeTransaction);
+        var error = Attempt(_commitChanges, _options.BeforeTransaction);
         if (error is null) RecentCommits.Add(_changes);
         _changes.Clear();
         if (error is not null) _cache.Clear();
@@ -232,7 +234,7 @@ internal sealed class TransactionRunner : IDisposable
             _bypassLogUntil = RetryTime;
         }
 
-        _log.WriteThrough(connection, _changes, _unsavedCommits < CommitsPerSave ? null : () => SaveSizes(connection));
+        _log.WriteThrough(connection, _changes, _unsavedCommits < CommitsPerSave ? null : SaveSizes);
     }
 
     private void SaveSizes(WriterConnection connection)

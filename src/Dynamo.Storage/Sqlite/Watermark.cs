@@ -9,7 +9,7 @@ namespace Dynamo.Storage;
 /// </remarks>
 /// <param name="Commits">The database's commits.</param>
 /// <param name="Segments">The segments of the redo log.</param>
-internal sealed record Watermark(CommitCount Commits, IReadOnlyList<SegmentExtent> Segments)
+internal sealed record Watermark(CommitCount Commits, SegmentExtent[] Segments)
 {
     /// <summary>Decodes a watermark; returns null if it is not intact.</summary>
     public static Watermark? Decode(ReadOnlySpan<byte> bytes)
@@ -28,7 +28,7 @@ internal sealed record Watermark(CommitCount Commits, IReadOnlyList<SegmentExten
     {
         to.Fixed64(Commits.Database);
         to.Fixed64(Commits.Count);
-        to.Count(Segments.Count);
+        to.Count(Segments.Length);
         foreach (var segment in Segments) segment.Write(to);
         to.Fixed64(ChecksumOf(to.Written));
     }
@@ -36,5 +36,5 @@ internal sealed record Watermark(CommitCount Commits, IReadOnlyList<SegmentExten
     /// <summary>Returns the synced length of the segment with a salt, or 0 if the watermark does not list it.</summary>
     public int LengthOf(ulong salt) => Segments.FirstOrDefault(segment => segment.Salt == salt).Length;
 
-    private static ulong ChecksumOf(ReadOnlySpan<byte> bytes) => (ulong)Rows.MetadataChecksum("watermark", bytes);
+    private static ulong ChecksumOf(ReadOnlySpan<byte> bytes) => (ulong)Rows.MetadataChecksum("watermark"u8, bytes);
 }

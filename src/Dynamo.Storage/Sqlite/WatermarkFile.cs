@@ -82,7 +82,7 @@ internal sealed class WatermarkFile : IDisposable
     }
 
     /// <summary>Records the commits so far and the segments of the redo log, all of which must be durable.</summary>
-    public void Advance(IReadOnlyList<SegmentExtent> segments)
+    public void Advance(SegmentExtent[] segments)
     {
         if (!_isEnabled) return;
         _encoded.Clear();

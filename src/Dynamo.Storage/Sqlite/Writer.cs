@@ -109,7 +109,9 @@ internal sealed class Writer : IDisposable
             var maintenance = Queue.TakeMaintenance();
             if (_batch.Count > 0) WriteBatch();
             maintenance?.Invoke();
-            Transactions.RunBackgroundWork(_batch.Sum(static write => Math.Max(1, write.Changes.Count)));
+            var changes = 0;
+            foreach (var write in _batch) changes += Math.Max(1, write.Changes.Count);
+            Transactions.RunBackgroundWork(changes);
             Interlocked.Add(ref _busyTicks, Stopwatch.GetTimestamp() - began);
         }
 

@@ -9,6 +9,7 @@ internal sealed class WriterConnection : Connection
     // SQLITE_DBSTATUS_CACHE_WRITE: pages written since the counter was last reset.
     private const int PagesWritten = 9;
 
+    private readonly TermBuffer _terms = new();
     private readonly WireWriter _scratch = new(4096);
     private readonly Statement _begin, _commit, _selectPrevious, _putRecord, _removeRecord, _selectPreviousHint, _putHint, _removeHint,
         _putLease, _putCell, _updateCounts, _saveSize, _putRedoState, _putSuperseded;
@@ -282,8 +283,8 @@ internal sealed class WriterConnection : Connection
 
     private PackedRow Replace(RecordRow id, PreviousRow? previous, StoredRecord stored)
     {
-        var row = PackedRow.Of(stored, out var terms, _scratch);
-        Release(id, previous, terms);
+        var row = PackedRow.Of(stored, _terms, _scratch);
+        Release(id, previous, _terms.ToArray());
         var (inline, large) = Store(stored.Record, row.Body);
         Store(id.Partition, id.Key, stored, row.Kind, inline, large);
         return row;

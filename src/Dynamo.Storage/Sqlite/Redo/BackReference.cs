@@ -66,9 +66,11 @@ internal readonly record struct BackReference(int SourceOffset, int SourceBytes,
     public byte[]? Restore(byte[] stored, RedoSegment segment)
     {
         if (IsNone) return stored;
-        if (At > stored.Length || Length > SourceBytes || segment.Read(SourceOffset, SourceBytes) is not { } source)
-            return null;
-        return [.. stored.AsSpan(0, At), .. source.AsSpan(^Length), .. stored.AsSpan(At)];
+        if (At > stored.Length || Length > SourceBytes) return null;
+        var body = GC.AllocateUninitializedArray<byte>(stored.Length + Length);
+        stored.AsSpan(0, At).CopyTo(body);
+        stored.AsSpan(At).CopyTo(body.AsSpan(At + Length));
+        return segment.TryReadEnd(SourceOffset, SourceBytes, body.AsSpan(At, Length)) ? body : null;
     }
 
     // An unreadable sector must not fail the write that replaces its record.
@@ -76,8 +78,7 @@ internal readonly record struct BackReference(int SourceOffset, int SourceBytes,
     {
         try
         {
-            if (segment.Cipher is not null) return segment.Read(offset, buffer.Length);
-            return segment.File.Read(buffer, offset) == buffer.Length ? buffer : [];
+            return segment.TryReadEnd(offset, buffer.Length, buffer) ? buffer : [];
         }
         catch (SqliteFailure)
         {

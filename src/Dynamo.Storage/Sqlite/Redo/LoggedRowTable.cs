@@ -11,6 +11,7 @@ internal sealed class LoggedRowTable(PackedList? entries = null)
     private static readonly int HeaderBytes = Unsafe.SizeOf<Header>();
 
     private readonly PackedList _entries = entries ?? new PackedList();
+    private readonly WireWriter _removedTerms = new();
 
     // Each file holds one segment at a time, so the file's number identifies an entry's segment.
     private readonly RedoSegment?[] _segments = new RedoSegment?[RedoFile.Count];
@@ -26,13 +27,14 @@ internal sealed class LoggedRowTable(PackedList? entries = null)
     }
 
     /// <summary>Adds or replaces a row's entry. Returns the entry that it replaces, or null.</summary>
-    public (LoggedRow Row, IReadOnlyList<IndexedTerm> Terms)? Put(
-        RecordRow id, LoggedRow row, LoggedTerms terms = default)
+    /// <remarks>The terms of that entry are valid until the next change.</remarks>
+    public LoggedRow? Put(RecordRow id, LoggedRow row, LoggedTerms terms, out LoggedTerms replacedTerms)
     {
         var key = id.Key;
         var length = HeaderBytes + key.BucketUtf8.Length + key.Name.Length + terms.Bytes.Length;
         var isFound = Seek(id.Partition, key, out var at);
-        var replaced = isFound ? Decode(_entries[at]) : null;
+        LoggedRow? replaced = isFound ? RowOf(_entries[at]) : null;
+        replacedTerms = isFound ? CopyTermsOf(_entries[at]) : default;
         if (isFound && _entries[at].Length != length)
         {
             _entries.RemoveAt(at);
@@ -52,10 +54,13 @@ internal sealed class LoggedRowTable(PackedList? entries = null)
     }
 
     /// <summary>Removes and returns a row's entry, or returns null if it has none.</summary>
-    public (LoggedRow Row, IReadOnlyList<IndexedTerm> Terms)? Remove(RecordRow id)
+    /// <remarks>Its terms are valid until the next change.</remarks>
+    public LoggedRow? Remove(RecordRow id, out LoggedTerms terms)
     {
+        terms = default;
         if (!Seek(id.Partition, id.Key, out var at)) return null;
-        var removed = Decode(_entries[at]);
+        var removed = RowOf(_entries[at]);
+        terms = CopyTermsOf(_entries[at]);
         _entries.RemoveAt(at);
         return removed;
     }
@@ -107,8 +112,12 @@ internal sealed class LoggedRowTable(PackedList? entries = null)
         return (new RecordRow(new PartitionId(header.Partition), key), RowOf(entry));
     }
 
-    private (LoggedRow Row, IReadOnlyList<IndexedTerm> Terms)? Decode(ReadOnlySpan<byte> entry) =>
-        (RowOf(entry), TermsOf(entry).Decode());
+    private LoggedTerms CopyTermsOf(ReadOnlySpan<byte> entry)
+    {
+        _removedTerms.Clear();
+        _removedTerms.Raw(TermsOf(entry).Bytes);
+        return new LoggedTerms(_removedTerms.Written);
+    }
 
     private LoggedRow RowOf(ReadOnlySpan<byte> entry)
     {

@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using System.Text;
 using Dynamo.Core;
 
 namespace Dynamo.Storage;
@@ -14,16 +13,14 @@ internal sealed class LoggedTermTable
     private readonly PackedList _entries = new();
 
     /// <summary>Updates the index rows of a key whose terms change.</summary>
-    public void Change(RecordRow id, IReadOnlyList<IndexedTerm> before, IReadOnlyList<IndexedTerm> after)
+    public void Change(RecordRow id, LoggedTerms before, LoggedTerms after)
     {
-        if (before.Count + after.Count == 0) return;
-        foreach (var (term, isNew) in TermChanges.Between(before, after))
+        for (LoggedTerms.Cursor old = before.First(), next = after.First(); !old.IsAtEnd || !next.IsAtEnd;)
         {
-            var field = Encoding.UTF8.GetBytes(term.Field);
-            var entry = new Entry(id.Key.BucketUtf8, field, term.Term, id.Key.Name, id.Partition.Index);
-            Invariant.Holds(_entries.Seek(entry, out var at) != isNew, "The memtable has each term of its rows once.");
-            if (isNew) entry.Write(_entries.Insert(at, entry.Length), id.Key.Position);
-            else _entries.RemoveAt(at);
+            var order = old.CompareTo(next);
+            if (order != 0) Change(id, order < 0 ? old : next, isNew: order > 0);
+            if (order <= 0) old.Advance();
+            if (order >= 0) next.Advance();
         }
     }
 
@@ -43,6 +40,14 @@ internal sealed class LoggedTermTable
             var key = Key.WithPosition(InternedName.OfBucket(bucket)!, entry.Name, position);
             if (range.Contains(place)) yield return (new RecordRow(new PartitionId(entry.Partition), key), place);
         }
+    }
+
+    private void Change(RecordRow id, LoggedTerms.Cursor term, bool isNew)
+    {
+        var entry = new Entry(id.Key.BucketUtf8, term.Field, term.Term, id.Key.Name, id.Partition.Index);
+        Invariant.Holds(_entries.Seek(entry, out var at) != isNew, "The memtable has each term of its rows once.");
+        if (isNew) entry.Write(_entries.Insert(at, entry.Length), id.Key.Position);
+        else _entries.RemoveAt(at);
     }
 
     [StructLayout(LayoutKind.Sequential, Pack = 1)]

@@ -19,7 +19,6 @@ internal sealed class Memtable
     private readonly LoggedRowTable _rows = new();
     private readonly Dictionary<PartitionId, int> _rowCounts = [];
     private readonly LoggedTermTable _index = new();
-    private readonly WireWriter _scratch = new();
     private readonly List<Snapshot> _snapshots = [];
 
     // Tombstones whose kind is Indexed, because they have pending changes.
@@ -33,25 +32,19 @@ internal sealed class Memtable
         _rows.From(after?.Partition ?? new PartitionId(int.MinValue), after?.Key).SkipWhile(entry => entry.Id == after);
 
     /// <summary>Adds or replaces a row's entry.</summary>
-    /// <param name="id">The row.</param>
-    /// <param name="row">The record's location in the log.</param>
-    /// <param name="terms">The record's index terms.</param>
-    /// <param name="body">The encoded record, which is not kept.</param>
-    public void Put(RecordRow id, LoggedRow row, IReadOnlyList<IndexedTerm> terms, ReadOnlySpan<byte> body)
+    public void Put(RecordRow id, LoggedRow row, LoggedTerms terms = default)
     {
-        var packed = LoggedTerms.Of(terms, body, _scratch);
         lock (_lock)
         {
-            var replaced = _rows.Put(id, row, packed);
+            var replaced = _rows.Put(id, row, terms, out var oldTerms);
             if (replaced is null)
             {
                 _rowCounts[id.Partition] = _rowCounts.GetValueOrDefault(id.Partition) + 1;
                 foreach (var snapshot in _snapshots) snapshot.Changing(id, hasEntry: false);
             }
 
-            ChangeTerms(id, replaced?.Terms ?? [], terms);
-            if (terms.Count > 0 && RecordCodec.IsCapturedTombstone(body)) _indexedTombstones.Add(id);
-            if (replaced is var (old, oldTerms)) old.Segment.RemoveLive(id.Key, old.BodyBytes, oldTerms.Count);
+            ChangeTerms(id, oldTerms, terms);
+            if (replaced is { } old) old.Segment.RemoveLive(id.Key, old.BodyBytes, oldTerms.Count);
             row.Segment.AddLive(id.Key, row.BodyBytes, terms.Count);
         }
     }
@@ -61,10 +54,10 @@ internal sealed class Memtable
     {
         lock (_lock)
         {
-            if (_rows.Remove(id) is not var (removed, terms)) return;
+            if (_rows.Remove(id, out var terms) is not { } removed) return;
             foreach (var snapshot in _snapshots) snapshot.Changing(id, hasEntry: true);
             if (--_rowCounts[id.Partition] == 0) _rowCounts.Remove(id.Partition);
-            ChangeTerms(id, terms, []);
+            ChangeTerms(id, terms, default);
             removed.Segment.RemoveLive(id.Key, removed.BodyBytes, terms.Count);
         }
     }
@@ -166,9 +159,10 @@ internal sealed class Memtable
         }
     }
 
-    private void ChangeTerms(RecordRow id, IReadOnlyList<IndexedTerm> before, IReadOnlyList<IndexedTerm> after)
+    private void ChangeTerms(RecordRow id, LoggedTerms before, LoggedTerms after)
     {
-        if (before.Count > 0) _indexedTombstones.Remove(id);
+        if (before.IsOfTombstone) _indexedTombstones.Remove(id);
+        if (after.IsOfTombstone) _indexedTombstones.Add(id);
         _index.Change(id, before, after);
     }
 

@@ -46,7 +46,11 @@ internal sealed class RedoLog : IDisposable
     private readonly WireWriter _scratch = new(4096);
     private readonly CountChanges _counts = new();
     private readonly List<(RecordRow Id, PackedRow? Row)> _cached = [];
-    private readonly List<(RecordRow Id, LoggedRow Row, byte[] Body, IReadOnlyList<IndexedTerm> Terms)> _appended = [];
+    private readonly TermBuffer _terms = new();
+
+    // The rows of the frame, and the ranges of their encoded terms.
+    private readonly List<(RecordRow Id, LoggedRow Row, Range Terms)> _appended = [];
+    private readonly WireWriter _appendedTerms = new();
     private RedoSegment[] _segments = [];
 
     // The last row that the flush of the oldest segment has passed.
@@ -154,9 +158,9 @@ internal sealed class RedoLog : IDisposable
         }
 
         // The frame is durable, so reads may see its records, and the manifest and the watermark may count its bytes.
-        foreach (var (id, row, body, terms) in _appended)
+        foreach (var (id, row, terms) in _appended)
         {
-            _memtable.Put(id, row, terms, body);
+            _memtable.Put(id, row, new LoggedTerms(_appendedTerms.Written[terms]));
             segment.OmittedBytes += row.Reference.Length;
         }
 
@@ -168,7 +172,8 @@ internal sealed class RedoLog : IDisposable
     }
 
     /// <summary>Commits a batch to the database, superseding the logged records of its rows.</summary>
-    public void WriteThrough(WriterConnection connection, List<StoreChange> changes, Action? beforeCommit)
+    public void WriteThrough(
+        WriterConnection connection, List<StoreChange> changes, Action<WriterConnection>? beforeCommit)
     {
         var superseded = new Dictionary<RecordRow, LoggedRow>();
         if (IsCold) _lookups.Warm(changes);
@@ -195,7 +200,7 @@ internal sealed class RedoLog : IDisposable
         var manifest = new RedoManifest(extents, _flushCursor);
         if (_isManifestStale) manifest.Save(connection);
         else if (!IsEmpty) manifest.Update(connection);
-        beforeCommit?.Invoke();
+        beforeCommit?.Invoke(connection);
         _totals.Add(_watermark.Commit(connection));
         _isManifestStale = false;
         foreach (var (id, logged) in superseded)
@@ -371,21 +376,25 @@ internal sealed class RedoLog : IDisposable
         _counts.Clear();
         _cached.Clear();
         _appended.Clear();
+        _appendedTerms.Clear();
         var sizes = !IsCold ? null : _lookups.SizesOf(
             [.. changes.Select(static change => RecordRow.Of(change)!.Value).Where(id => SizeInMemory(id) is null)]);
         // This transaction writes nothing, but it takes the write lock, so a locked or read-only database fails the batch.
         connection.Begin();
-        foreach (var put in changes.Cast<StoreChange.PutRecord>())
+        foreach (var change in changes)
         {
+            var put = (StoreChange.PutRecord)change;
             var id = new RecordRow(put.Partition, put.Key);
-            var row = PackedRow.Of(put.Stored, out var terms, _scratch);
+            var row = PackedRow.Of(put.Stored, _terms, _scratch);
             var previous = _memtable.Find(id);
             if (sizes is null || !sizes.TryGetValue(id, out var size))
                 size = previous?.Size ?? _cache.Peek(id)?.Size ?? connection.SizeOf(id);
             _counts.Replace(id, size, row.Size);
             var reference = FindReference(id.Key, row, previous, segment);
             var offset = segment.Length + _frame.Add(id, row, reference);
-            _appended.Add((id, LoggedRow.Of(segment, offset, row, reference), row.Body, terms));
+            var termsAt = _appendedTerms.Length;
+            LoggedTerms.Append(_terms, row.Body, _appendedTerms);
+            _appended.Add((id, LoggedRow.Of(segment, offset, row, reference), termsAt.._appendedTerms.Length));
             _cached.Add((id, !put.SkipsCache && row.Body.Length <= _cache.MaxBodyBytes ? row : null));
         }
 

@@ -15,6 +15,9 @@ namespace Dynamo.Storage;
 internal sealed class RedoRecovery(
     RedoManifest manifest, SupersededRecords superseded, Watermark? watermark, Memtable memtable, DataKey? key)
 {
+    private readonly TermBuffer _terms = new();
+    private readonly WireWriter _scratch = new();
+
     /// <summary>The parts of the log that were synced and are no longer intact.</summary>
     public List<LogGap> Gaps { get; } = [];
 
@@ -86,7 +89,14 @@ internal sealed class RedoRecovery(
 
         var (id, logged) = (record.Id, LoggedRow.Of(segment, frameOffset + record.BodyOffset, row, record.Reference));
         if (superseded.Covers(id, logged.Position)) memtable.Remove(id);
-        else if (!IsFlushed(id, logged.Segment)) memtable.Put(id, logged, row.Terms(), row.Body);
+        else if (!IsFlushed(id, logged.Segment)) memtable.Put(id, logged, TermsOf(row));
+    }
+
+    private LoggedTerms TermsOf(PackedRow row)
+    {
+        if (row.Kind != RowKind.Indexed) return default;
+        _scratch.Clear();
+        return LoggedTerms.Append(RecordCodec.ReadTerms(row.Body, _terms), row.Body, _scratch);
     }
 
     // The flush has either stored such a record or found a newer one in the next segment. It must not be replayed: a

@@ -65,6 +65,12 @@ internal sealed class RedoSegment(int number, RedoFile file, ulong salt, DataKey
         return Cipher is null ? stored : Cipher.Open(stored, offset);
     }
 
+    /// <summary>Attempts to fill a buffer with the last bytes that <see cref="Read"/> would return.</summary>
+    /// <exception cref="SqliteFailure">The file cannot be read.</exception>
+    public bool TryReadEnd(int offset, int bytes, Span<byte> end) => Cipher is null
+        ? file.Read(end, (long)offset + bytes - end.Length) == end.Length
+        : Read(offset, bytes) is { } stored && stored.AsSpan(^end.Length).TryCopyTo(end);
+
     /// <summary>Counts a <see cref="Memtable"/> entry that now refers to the segment.</summary>
     public void AddLive(Key key, int bodyBytes, int terms)
     {

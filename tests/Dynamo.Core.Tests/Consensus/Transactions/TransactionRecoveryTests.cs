@@ -173,7 +173,7 @@ public class TransactionRecoveryTests
             Assert.NotEqual(plain, decoded);
             Assert.Equal(RecordCodec.DigestOf(plain), RecordCodec.DigestOf(decoded));
             Assert.Equal(RecordCodec.OutlineOf(plain).WithIntent(locked.Intent!.Header()), RecordCodec.OutlineOf(decoded));
-            Assert.Equal(RecordCodec.TermsOf(RecordCodec.ToBytes(plain))?.Count, RecordCodec.TermsOf(bytes)?.Count);
+            Assert.Equal(RecordCodec.TermsOf(RecordCodec.ToBytes(plain)).Length, RecordCodec.TermsOf(bytes).Length);
         }
     }
 }
