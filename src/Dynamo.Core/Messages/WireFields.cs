@@ -55,7 +55,8 @@ internal static partial class WireFields
     {
         var left = from.Count(maxCount);
         if (left == 0) return [];
-        var elements = ImmutableArray.CreateBuilder<T>();
+        // The count is untrusted, so it reserves only a bounded amount.
+        var elements = ImmutableArray.CreateBuilder<T>(Math.Min(left, Math.Min(from.Remaining, 256)));
         for (; left > 0 && !from.Failed; left--) elements.Add(read(ref from));
         return elements.DrainToImmutable();
     }

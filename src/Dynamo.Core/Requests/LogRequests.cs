@@ -126,9 +126,11 @@ internal sealed record LogPage(long Time, ImmutableArray<LogEntry> Entries)
     }
 
     /// <summary>Returns the plain form: format (1), time, the list of changes, and the key name of each.</summary>
-    public ReadOnlyMemory<byte> Encode()
+    /// <param name="scratch">A buffer that holds the result until it is written again, or null for a new one.</param>
+    public ReadOnlyMemory<byte> Encode(WireWriter? scratch = null)
     {
-        var to = new WireWriter((int)Entries.Sum(static entry => entry.Name.Length + entry.Change.Bytes + 64));
+        var to = scratch ?? new((int)Entries.Sum(static entry => entry.Name.Length + entry.Change.Bytes + 64));
+        to.Clear();
         to.Byte(Format);
         to.Signed(Time);
         RecordCodec.WriteChanges(to, [.. Entries.Select(static entry => entry.Change)], current: null);
@@ -137,8 +139,14 @@ internal sealed record LogPage(long Time, ImmutableArray<LogEntry> Entries)
     }
 
     /// <summary>Returns the form in which a bucket's log stores the page at a protocol level.</summary>
-    public ReadOnlyMemory<byte> ToStored(string bucket, int level) =>
-        PageCompression.AppliesTo(bucket, level) ? PageCompression.Compress(Encode()) : Encode();
+    /// <remarks>The result does not refer to <paramref name="scratch"/>, which may be reused at once.</remarks>
+    public ReadOnlyMemory<byte> ToStored(string bucket, int level, WireWriter? scratch = null)
+    {
+        if (!PageCompression.AppliesTo(bucket, level)) return Encode();
+        var plain = Encode(scratch);
+        var stored = PageCompression.Compress(plain);
+        return stored.Equals(plain) ? Copy.Of(plain.Span) : stored;
+    }
 
     /// <summary>Decodes the result of <see cref="ToStored"/>, or returns null if it is malformed.</summary>
     public static LogPage? FromStored(ReadOnlyMemory<byte> stored) => Decode(PageCompression.Decompress(stored));
@@ -154,8 +162,12 @@ internal sealed record LogPage(long Time, ImmutableArray<LogEntry> Entries)
 /// <param name="Change">The change.</param>
 internal sealed record LogEntry(ReadOnlyMemory<byte> Name, CapturedChange Change)
 {
+    /// <summary>The key with that name, if the entry was made from one; otherwise null.</summary>
+    public Key? Key { private get; init; }
+
     public Key KeyIn(string bucket)
     {
+        if (Key is { } known && known.Bucket == bucket) return known;
         Invariant.Holds(Key.TryIn(bucket, Name.Span, out var key), "A log has only valid keys.");
         return key;
     }

@@ -16,6 +16,14 @@ internal static class ChangeCapture
     public static bool IsHalfFull(this ImmutableArray<CapturedChange> pending) =>
         pending.Reaches(MaxPending / 2, MaxPendingBytes / 2);
 
+    /// <summary>Returns the size of the changes' images.</summary>
+    public static long TotalBytes(this ImmutableArray<CapturedChange> changes)
+    {
+        var bytes = 0L;
+        foreach (var change in changes) bytes += change.Bytes;
+        return bytes;
+    }
+
     /// <summary>Returns whether a change of a log up to a version is pending, in the record or a spill row.</summary>
     public static bool HasUpTo(this ImmutableArray<CapturedChange> pending, LogId log, long version)
     {
@@ -77,7 +85,7 @@ internal static class ChangeCapture
     }
 
     /// <summary>Returns the request to publish a record's changes for a log, or null if it has none.</summary>
-    public static PublishChanges? Announce(Key key, Record record, LogId log)
+    public static PublishChanges? Announce(Key key, Record record, LogId log, FreshChanges? fresh = null)
     {
         var (count, version, bytes) = (0, 0L, 0L);
         foreach (var change in record.Changes)
@@ -89,7 +97,7 @@ internal static class ChangeCapture
         }
 
         var isUrgent = count >= MaxPending / 8 || bytes >= MaxPendingBytes / 8;
-        return count == 0 ? null : new PublishChanges(key, log, version, (int)bytes, isUrgent);
+        return count == 0 ? null : new PublishChanges(key, log, version, (int)bytes, isUrgent) { Fresh = fresh };
     }
 
     private static bool Reaches(this ImmutableArray<CapturedChange> pending, int count, int bytes)

@@ -8,7 +8,9 @@ namespace Dynamo.Core;
 internal sealed class ClearRound(ConsensusNode node, List<(NodeId Publisher, ClearChanges Request)> requests)
     : ConsensusTask(node)
 {
-    private readonly Dictionary<PublishedKey, Attempt> _attempts = [];
+    private readonly Dictionary<PublishedKey, Attempt> _attempts =
+        new(requests.Sum(static queued => queued.Request.Keys.Length));
+
     private readonly Dictionary<NodeId, List<Attempt>> _sent = [];
     private readonly Instant _sentAt = node.Now;
     private TimeSpan _timeout;
@@ -55,10 +57,11 @@ internal sealed class ClearRound(ConsensusNode node, List<(NodeId Publisher, Cle
 
         var attempt = new Attempt(new ClearAccept(published, chosen), group.Configuration);
         _attempts.Add(published, attempt);
-        foreach (var (index, voter) in group.Configuration.Voters.Index())
+        for (var index = 0; index < group.Configuration.Voters.Length; index++)
         {
-            if (!Node.IsReachable(voter.Node)) continue;
-            if (!_sent.TryGetValue(voter.Node, out var attempts)) _sent.Add(voter.Node, attempts = []);
+            var voter = group.Configuration.Voters[index].Node;
+            if (!Node.IsReachable(voter)) continue;
+            if (!_sent.TryGetValue(voter, out var attempts)) _sent.Add(voter, attempts = []);
             attempts.Add(attempt);
             attempt.Expect(index);
         }
@@ -70,10 +73,9 @@ internal sealed class ClearRound(ConsensusNode node, List<(NodeId Publisher, Cle
     private void FinishIfDecided()
     {
         // After a rejection, a key needs a voter that may be frozen, and the other keys should not wait for it long.
-        var open = _attempts.Values.Where(static attempt => !attempt.IsDecided).ToList();
-        if (open.Count == 0) Finish();
-        else if (open.TrueForAll(static attempt => attempt.HasRejection))
-            WakeBy(Node.Now + Node.HedgeDelay(open[0].Configuration));
+        if (_attempts.Values.FirstOrDefault(static attempt => !attempt.IsDecided) is not { } first) Finish();
+        else if (_attempts.Values.All(static attempt => attempt.IsDecided || attempt.HasRejection))
+            WakeBy(Node.Now + Node.HedgeDelay(first.Configuration));
     }
 
     private void Finish()

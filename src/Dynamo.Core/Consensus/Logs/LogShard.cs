@@ -27,9 +27,13 @@ internal readonly record struct LogShard(string Bucket, LogId Log, int Index)
     /// <summary>
     /// Returns the node that should publish the shard: the first owner of its head that is available.
     /// </summary>
-    public NodeId PublisherIn(ClusterView view, Func<NodeId, bool> isAvoided)
+    public NodeId PublisherIn(ClusterView view, Func<NodeId, bool> isAvoided) =>
+        PublisherOf(HeadKey(), view, isAvoided);
+
+    /// <inheritdoc cref="PublisherIn"/>
+    public static NodeId PublisherOf(Key head, ClusterView view, Func<NodeId, bool> isAvoided)
     {
-        foreach (var owner in GroupOwners.Of(view, HeadKey()))
+        foreach (var owner in GroupOwners.Of(view, head))
             if (view.IsReachable(owner) && !isAvoided(owner)) return owner;
         return view.Self;
     }
@@ -82,7 +86,7 @@ internal sealed record LogHead(
     /// </summary>
     public ConsistentOperation Swap()
     {
-        var to = new WireWriter();
+        var to = new WireWriter(64 + Uncleared.Sum(static entry => entry.Key.Name.Length + 12));
         to.Byte(Format);
         foreach (var number in (ReadOnlySpan<long>)[Start.Page, Start.Bytes, End.Page, End.Bytes, Purged])
             to.Signed(number);
@@ -96,4 +100,10 @@ internal sealed record LogHead(
         var condition = Version == 0 ? WriteCondition.Absent : WriteCondition.Unchanged;
         return new ConsistentOperation(OperationKind.Swap, condition, Version, new Value { Body = to.WrittenMemory });
     }
+
+    /// <summary>Returns the head in the result of this head's <see cref="Swap"/>, which may have failed.</summary>
+    public LogHead After(ConsistentOperation swap, LogShard shard, Record result) =>
+        result.Siblings is [{ Value: { } value }] && value.Body.Span.SequenceEqual(swap.Value!.Body.Span)
+            ? this with { Version = ConsistentRow.VersionOf(result) }
+            : Of(shard, result);
 }

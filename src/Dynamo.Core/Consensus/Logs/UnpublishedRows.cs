@@ -8,11 +8,13 @@ namespace Dynamo.Core;
 internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
 {
     private const int MaxAnnouncementsPerTick = 512, MaxRoundsPerTick = 128, MaxBytesPerTick = 1 << 20;
-    private const int RetriesPerRound = 4, MaxBackoff = 4, PhasesToPublish = 6, MaxKnownEnds = 16_384;
+    private const int RetriesPerRound = 4, MaxBackoff = 4, PhasesToPublish = 6, MaxKnownShards = 16_384;
 
     private readonly Dictionary<Key, Entry> _rows = [];
     private readonly Dictionary<LogShard, ShardBacklog> _shards = [];
     private readonly Dictionary<LogShard, long> _knownEnds = [];
+    private readonly Dictionary<LogShard, Key> _headKeys = [];
+    private readonly Func<NodeId, bool> _isSuspect = node.IsSuspect, _isUnresponsive = node.IsUnresponsive;
     private bool _hasReported;
 
     /// <summary>The keys of the rows with pending changes, and of the spill rows.</summary>
@@ -24,18 +26,21 @@ internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
     /// <summary>Notes the end of a shard that its publisher has reported.</summary>
     public void LearnEnd(ClearChanges request)
     {
-        if (_knownEnds.Count >= MaxKnownEnds) _knownEnds.Clear();
+        if (_knownEnds.Count >= MaxKnownShards) _knownEnds.Clear();
         if (request.Keys is [var any, ..]) _knownEnds[LogShard.Of(any.Key, any.Log)] = request.EndPage;
     }
 
     /// <summary>Returns the changes to announce if a proposal is chosen, or null if the key must be read.</summary>
     /// <remarks>Call it before the accept is sent. From then on, another node may publish the changes.</remarks>
-    public FreshChanges? FreshChangesOf(Key key, Record latest, Record proposed) =>
-        proposed is { Changes: [var first, ..] changes, Intent: null } && latest.Changes.IsEmpty
-        && Node.View.FormatLevel >= FreshChanges.Level && changes.All(change => change.Log == first.Log)
-        && Math.Max(proposed.BodyBytes, changes.Sum(static change => change.Bytes)) <= FreshChanges.MaxBytes
-            ? new FreshChanges(proposed, _knownEnds.GetValueOrDefault(LogShard.Of(key, first.Log)))
-            : null;
+    public FreshChanges? FreshChangesOf(Key key, Record latest, Record proposed)
+    {
+        if (proposed is not { Changes: [var first, ..] changes, Intent: null } || !latest.Changes.IsEmpty
+            || Node.View.FormatLevel < FreshChanges.Level
+            || Math.Max(proposed.BodyBytes, changes.TotalBytes()) > FreshChanges.MaxBytes) return null;
+        foreach (var change in changes)
+            if (change.Log != first.Log) return null;
+        return new FreshChanges(proposed, _knownEnds.GetValueOrDefault(LogShard.Of(key, first.Log)));
+    }
 
     /// <summary>Asks the publishers to publish the changes of a record that has been chosen.</summary>
     public void Announce(Key key, Record chosen, FreshChanges? fresh = null)
@@ -44,7 +49,7 @@ internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
         {
             var log = chosen.Changes[i].Log;
             if (!chosen.Changes[..i].HasUpTo(log, long.MaxValue))
-                Send(ChangeCapture.Announce(key, chosen, log)! with { Fresh = fresh });
+                Send(ChangeCapture.Announce(key, chosen, log, fresh)!);
         }
     }
 
@@ -174,10 +179,13 @@ internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
     }
 
     // Competing publishers discard each other's pages, so a short silence moves only the keys that cannot wait.
-    private void Send(PublishChanges changes) => Node.Send(
-        LogShard.Of(changes.Key, changes.Log)
-            .PublisherIn(Node.View, changes.IsUrgent ? Node.IsSuspect : Node.IsUnresponsive),
-        changes);
+    private void Send(PublishChanges changes)
+    {
+        if (_headKeys.Count >= MaxKnownShards) _headKeys.Clear();
+        var shard = LogShard.Of(changes.Key, changes.Log);
+        if (!_headKeys.TryGetValue(shard, out var head)) _headKeys.Add(shard, head = shard.HeadKey());
+        Node.Send(LogShard.PublisherOf(head, Node.View, changes.IsUrgent ? _isSuspect : _isUnresponsive), changes);
+    }
 
     private void Remove(Entry entry)
     {

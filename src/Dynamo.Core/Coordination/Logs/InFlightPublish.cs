@@ -20,6 +20,7 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
     private List<Announced> _keys = [];
     private Dictionary<Key, long> _published = [];
     private LogHead _head = null!;
+    private Action? _begin;
     private State _state;
     private int _reading;
 
@@ -50,7 +51,7 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
     /// <summary>Shortens the wait if the page has become full or urgent.</summary>
     public void OnQueued()
     {
-        if (_state == State.Waiting) WakeAt(publisher.ReadyAt, Begin);
+        if (_state == State.Waiting) WakeAt(publisher.ReadyAt, _begin ??= Begin);
     }
 
     public override void OnMessage(NodeId from, Message message, Instant now, Effects effects)
@@ -91,6 +92,7 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
         _keys = publisher.TakeKeys(Now);
         publisher.SlowDownIfUnread(_keys.Count, Now, Node.Settings);
         _reading = _keys.Count;
+        _read.EnsureCapacity(_keys.Count);
         WakeAt(Now + Node.Settings.ReplicaTimeout, () =>
         {
             if (_state == State.Reading) _state = State.Overdue;
@@ -100,9 +102,12 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
         {
             if (key.Changes.Fresh is { } fresh && publisher.Recent.Excludes(key.Key, fresh))
                 OnChanges(key, fresh.Chosen.Changes);
-            else CallAt(key.From, key.Key, ConsistentOperation.Read, read => OnRead(key, read));
+            else ReadKey(key);
         }
     }
+
+    private void ReadKey(Announced key) =>
+        CallAt(key.From, key.Key, ConsistentOperation.Read, read => OnRead(key, read));
 
     // A key that cannot be read is left to its voters, which announce it again.
     private void OnRead(Announced key, CallResult read)
@@ -156,7 +161,8 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
         }
 
         var page = ComposePage();
-        var value = new Value { Body = page.ToStored(Shard.Bucket, Node.View!.FormatLevel) };
+        var stored = page.ToStored(Shard.Bucket, Node.View!.FormatLevel, Node.Publishers.PageBuffer);
+        var value = new Value { Body = stored };
         var create = new ConsistentOperation(OperationKind.Swap, WriteCondition.Absent, Value: value);
 
         // Another proposer would have to receive the page, and return it.
@@ -165,10 +171,10 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
 
     private LogPage ComposePage()
     {
-        var (entries, bytes) = (new List<(long Time, LogEntry Entry)>(), 0L);
+        var (entries, bytes) = (new List<(long Time, LogEntry Entry)>(_read.Count), 0L);
         foreach (var (key, changes) in _read)
         {
-            var size = changes.Sum(static change => change.Bytes);
+            var size = changes.TotalBytes();
             if (entries.Count > 0
                 && (entries.Count + changes.Length > LogPage.MaxEntries || bytes + size > LogPage.MaxBytes))
                 continue;
@@ -180,7 +186,7 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
             {
                 Invariant.Holds(!change.IsStub, "A page has no stub.");
                 time = Math.Max(time, change.Time);
-                entries.Add((time, new LogEntry(name, change)));
+                entries.Add((time, new LogEntry(name, change) { Key = key.Key }));
             }
         }
 
@@ -199,7 +205,7 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
             return;
         }
 
-        var uncleared = new Dictionary<Key, long>();
+        var uncleared = new Dictionary<Key, long>(page.Entries.Length);
         foreach (var (key, version) in _head.Uncleared)
             if (!publisher.IsCleared(key, version)) uncleared[key] = version;
         foreach (var entry in page.Entries) uncleared[entry.KeyIn(Shard.Bucket)] = entry.Change.Version;
@@ -208,20 +214,17 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
             End = new LogOffset(_head.End.Page + 1, _head.End.Bytes + stored.Length),
             Uncleared = [.. uncleared.Select(static entry => (entry.Key, entry.Value))],
         };
-        CallToCleanUp(Shard.HeadKey(), next.Swap(), swapped => OnHeadSwapped(swapped, page));
+        var swap = next.Swap();
+        CallToCleanUp(Shard.HeadKey(), swap, swapped =>
+        {
+            if (swapped.Failure is not null) Fail();
+            else OnHeadSwapped(next.After(swap, Shard, swapped.Record), page);
+        });
     }
 
     // Whether or not the swap has succeeded, the current head tells which changes are published.
-    private void OnHeadSwapped(CallResult result, LogPage page)
+    private void OnHeadSwapped(LogHead head, LogPage page)
     {
-        if (result.Failure is not null)
-        {
-            Fail();
-            return;
-        }
-
-        var head = LogHead.Of(Shard, result.Record);
-
         // After a long pause, this publisher may have recreated a page that was trimmed.
         if (head.IsDeleted || head.Start.Page > _head.End.Page)
             CallToCleanUp(Shard.PageKey(_head.End.Page), new ConsistentOperation(OperationKind.Swap), static _ => { });
@@ -296,7 +299,11 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
     // The announcer has proposed the key's last round, so it needs no prepare.
     private void Clear(Key key, long version, NodeId announcer)
     {
-        if (!publisher.TryStartClear(key, version)) return;
+        if (publisher.TryStartClear(key, version)) SendClear(key, version, announcer);
+    }
+
+    private void SendClear(Key key, long version, NodeId announcer)
+    {
         var clear = new ConsistentOperation(OperationKind.Clear, Version: version) { Capture = new Capture(Shard.Log) };
         CallAt(announcer, key, clear, result =>
         {

@@ -14,6 +14,9 @@ internal sealed class Publishers(CoordinatingNode node)
     private readonly Dictionary<(string Type, PartitionId Partition), Key> _spillScopes = [];
     private readonly Dictionary<Key, SpillRow> _spilling = [];
 
+    /// <summary>The buffer in which a page is encoded before it is compressed, within one step.</summary>
+    public WireWriter PageBuffer => field ??= new WireWriter();
+
     /// <summary>
     /// Queues a key. Returns the shard's request in flight, whose deadline may have changed, or null.
     /// </summary>
@@ -63,10 +66,7 @@ internal sealed class Publishers(CoordinatingNode node)
     /// <summary>Starts a shard's next page if it has work and no page is in flight.</summary>
     public void Resume(ShardPublisher publisher)
     {
-        if (publisher is not { Current: null, HasWork: true }) return;
-        _due.Enqueue(origin => publisher is { Current: null, HasWork: true }
-            ? publisher.Current = new InFlightPublish(node, origin, publisher)
-            : null);
+        if (publisher is { Current: null, HasWork: true }) StartPage(publisher);
     }
 
     /// <summary>Drains a log whose reader has reached the end, unless that was done recently.</summary>
@@ -103,6 +103,11 @@ internal sealed class Publishers(CoordinatingNode node)
         _spilling.Clear();
         _due.Clear();
     }
+
+    private void StartPage(ShardPublisher publisher) =>
+        _due.Enqueue(origin => publisher is { Current: null, HasWork: true }
+            ? publisher.Current = new InFlightPublish(node, origin, publisher)
+            : null);
 
     private void Spill(SpillRow row)
     {

@@ -87,7 +87,7 @@ internal sealed class ShardPublisher(LogShard shard)
     /// <summary>Removes and returns the keys for the next page.</summary>
     public List<Announced> TakeKeys(Instant now)
     {
-        var (keys, bytes) = (new List<Announced>(), 0L);
+        var (keys, bytes) = (new List<Announced>(Math.Min(_order.Count, MaxKeysPerPage)), 0L);
         while (keys.Count < MaxKeysPerPage && bytes < LogPage.MaxBytes && _order.TryDequeue(out var next))
         {
             _queued.Remove(next, out var key);

@@ -40,6 +40,23 @@ public class PageCompressionTests
         Assert.Equal(page, LogPage.Decode(page.ToStored(Table, PageCompression.Level)));
     }
 
+    [Theory]
+    [InlineData(PageCompression.Level, 10)]
+    [InlineData(PageCompression.Level, 10_000)]
+    [InlineData(PageCompression.Level - 1, 10_000)]
+    public void A_stored_page_is_unaffected_by_the_reuse_of_its_buffer(int level, int imageBytes)
+    {
+        var image = new Value { Body = new byte[imageBytes] };
+        var page = new LogPage(1, [new("k"u8.ToArray(), new(Log, 1, 1, null, image))]);
+        var buffer = new WireWriter(1 << 20);
+        Updates(2).ToStored(Table, level, buffer);
+
+        var stored = page.ToStored(Table, level, buffer);
+        Updates(4).ToStored(Table, level, buffer);
+
+        Assert.Equal(page.ToStored(Table, level).ToArray(), stored.ToArray());
+    }
+
     [Fact]
     public void A_compressed_page_that_is_truncated_or_extended_is_rejected()
     {
