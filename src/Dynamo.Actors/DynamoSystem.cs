@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
@@ -19,7 +18,8 @@ namespace Dynamo.Actors;
 public sealed partial class DynamoSystem
 {
     private readonly NodeWiring _wiring;
-    private readonly ConcurrentDictionary<IOutcomeReceiver, ClientRequest> _pending = new();
+    private readonly Lock _pendingLock = new();
+    private readonly Dictionary<IOutcomeReceiver, ClientRequest> _pending = [];
     private readonly Action<IOutcomeReceiver> _untrack, _release;
     private readonly InlineCalls? _inline;
 
@@ -29,7 +29,10 @@ public sealed partial class DynamoSystem
         _wiring = wiring;
         if (RequestThreads.Of(system, ClientProtocol.Dispatcher) is { } threads)
             _inline = new InlineCalls(threads, wiring.Requests);
-        _untrack = receiver => _pending.TryRemove(receiver, out _);
+        _untrack = receiver =>
+        {
+            lock (_pendingLock) _pending.Remove(receiver);
+        };
         _release = receiver =>
         {
             _untrack(receiver);
@@ -337,7 +340,7 @@ public sealed partial class DynamoSystem
 
     private void Begin(ClientRequest request, IOutcomeReceiver receiver)
     {
-        _pending.TryAdd(receiver, request);
+        lock (_pendingLock) _pending.Add(receiver, request);
         if (request is WatchRequest watch) _wiring.Watches.Submit(watch, receiver);
         else if (request is BucketAdminRequest or FinalizeRequest or PauseHealingRequest)
             _wiring.Actors.Ring.Tell(new Submission(request, receiver));
@@ -347,7 +350,9 @@ public sealed partial class DynamoSystem
 
     private void FailPending()
     {
-        foreach (var (receiver, request) in _pending)
+        KeyValuePair<IOutcomeReceiver, ClientRequest>[] pending;
+        lock (_pendingLock) pending = [.. _pending];
+        foreach (var (receiver, request) in pending)
             receiver.Complete(ConsistentRequests.Interrupted(request, $"{Self} has stopped."));
     }
 

@@ -22,6 +22,10 @@ internal sealed class InlineCalls(RequestThreads threads, RequestLimiter request
     [ThreadStatic]
     private static bool t_isInCall;
 
+    // It takes the place of a closure for each call.
+    [ThreadStatic]
+    private static (Func<Task> Call, Task? Running) t_beginning;
+
     /// <summary>Whether the calling thread is running a step of an inline call.</summary>
     public static bool IsInCall => t_isInCall;
 
@@ -31,21 +35,29 @@ internal sealed class InlineCalls(RequestThreads threads, RequestLimiter request
         // Kestrel begins a connection's next request on the thread that has completed the previous one.
         if (IsInCall) return Task.Run(call);
         if (!isShort || requests.InFlight >= MaxInFlight) return call();
-        Task? running = null;
-        threads.Lend(() => RunStep(() => running = call()));
-        return running!;
+        var outer = t_beginning;
+        t_beginning = (call, null);
+        try
+        {
+            threads.Lend(static () => RunStep(static call => t_beginning.Running = call(), t_beginning.Call));
+            return t_beginning.Running!;
+        }
+        finally
+        {
+            t_beginning = outer;
+        }
     }
 
     /// <summary>Returns the receiver for a request of the current inline call, or null outside of one.</summary>
     public Receiver? TryCreateReceiver(Action<IOutcomeReceiver> onCompleted) =>
         IsInCall ? new Receiver(threads, onCompleted) : null;
 
-    private static void RunStep(Action step)
+    private static void RunStep<T>(Action<T> step, T state)
     {
         t_isInCall = true;
         try
         {
-            step();
+            step(state);
         }
         finally
         {
@@ -55,12 +67,9 @@ internal sealed class InlineCalls(RequestThreads threads, RequestLimiter request
 
     /// <summary>Resumes its caller after the coordinator's step, never within it.</summary>
     internal sealed class Receiver(RequestThreads threads, Action<IOutcomeReceiver> onCompleted)
-        : IOutcomeReceiver, IRunnable
+        : TaskCompletionSource<Outcome>, IOutcomeReceiver, IRunnable
     {
-        private readonly TaskCompletionSource<Outcome> _source = new();
         private Outcome? _outcome;
-
-        public Task<Outcome> Task => _source.Task;
 
         public void Complete(Outcome outcome)
         {
@@ -69,7 +78,7 @@ internal sealed class InlineCalls(RequestThreads threads, RequestLimiter request
             if (!IsCheap(outcome) || !TryQueueStep()) ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
         }
 
-        void IRunnable.Run() => RunStep(Resume);
+        void IRunnable.Run() => RunStep(static receiver => receiver.Resume(), this);
 
         void IThreadPoolWorkItem.Execute() => Resume();
 
@@ -77,7 +86,7 @@ internal sealed class InlineCalls(RequestThreads threads, RequestLimiter request
         private static bool IsCheap(Outcome outcome) =>
             outcome is Stored or NotFound or Found { Siblings: [{ Value.Body.Length: <= MaxValueBytes }] };
 
-        private void Resume() => _source.SetResult(_outcome!);
+        private void Resume() => SetResult(_outcome!);
 
         private bool TryQueueStep()
         {

@@ -69,16 +69,13 @@ internal interface IOutcomeReceiver
 
 /// <summary>A caller in this process that awaits one outcome.</summary>
 /// <param name="onCompleted">An optional callback, invoked once the outcome is set.</param>
-internal sealed class TaskReceiver(Action<IOutcomeReceiver>? onCompleted = null) : IOutcomeReceiver
+/// <remarks>The caller's continuation never runs on the coordinator's thread.</remarks>
+internal sealed class TaskReceiver(Action<IOutcomeReceiver>? onCompleted = null)
+    : TaskCompletionSource<Outcome>(TaskCreationOptions.RunContinuationsAsynchronously), IOutcomeReceiver
 {
-    // Keeps the caller's continuation off the coordinator's thread.
-    private readonly TaskCompletionSource<Outcome> _source = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-    public Task<Outcome> Task => _source.Task;
-
     public void Complete(Outcome outcome)
     {
-        if (_source.TrySetResult(outcome)) onCompleted?.Invoke(this);
+        if (TrySetResult(outcome)) onCompleted?.Invoke(this);
     }
 }
 

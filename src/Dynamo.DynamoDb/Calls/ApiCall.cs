@@ -11,7 +11,7 @@ namespace Dynamo.DynamoDb;
 internal sealed class ApiCall(DynamoDbService service, RequestReader request, Utf8JsonWriter response)
 {
     private static readonly TimeSpan ShortestTimeout = TimeSpan.FromMilliseconds(1);
-    private readonly long _startedAt = service.Time.GetTimestamp();
+    private long _startedAt = service.Time.GetTimestamp();
 
     /// <summary>The state that all calls on this node share.</summary>
     public DynamoDbService Service => service;
@@ -37,7 +37,7 @@ internal sealed class ApiCall(DynamoDbService service, RequestReader request, Ut
     public RequestReader Request => request;
 
     /// <summary>The header <c>amz-sdk-invocation-id</c>, which is the same in an SDK's retries, or null.</summary>
-    public string? InvocationId { get; init; }
+    public string? InvocationId { get; set; }
 
     /// <summary>The response, positioned inside its top-level object. It is not thread-safe.</summary>
     public Utf8JsonWriter Response => response;
@@ -55,4 +55,11 @@ internal sealed class ApiCall(DynamoDbService service, RequestReader request, Ut
         service.RequestTimeout - Time.GetElapsedTime(_startedAt) is var left && left > ShortestTimeout
             ? left
             : ShortestTimeout;
+
+    /// <summary>Turns a call that has ended, and that no task uses, into the next one of its connection.</summary>
+    public ApiCall Restart()
+    {
+        _startedAt = Time.GetTimestamp();
+        return this;
+    }
 }

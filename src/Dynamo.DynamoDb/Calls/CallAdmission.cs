@@ -6,7 +6,7 @@ internal sealed class CallAdmission(TableAdmission admission, ItemSizes sizes, C
     // These make up 1 MB if the items are small, and allow for an index's parallel reads if they are large.
     private const int ItemsOfPage = 16;
 
-    private Ticket[] _tickets = [];
+    private readonly List<Ticket> _tickets = new(1);
     private ItemBudget.Reservation[] _reserved = [];
     private bool _hasWaitedForMemory;
 
@@ -49,8 +49,7 @@ internal sealed class CallAdmission(TableAdmission admission, ItemSizes sizes, C
         // All calls enter in the same order, so that no two wait for each other.
         foreach (var (table, cost) in costs.OrderBy(static entry => entry.Key, StringComparer.Ordinal))
         {
-            if (await admission.Enter(table, cost).ConfigureAwait(false) is { } ticket)
-                _tickets = [.. _tickets, ticket];
+            if (await admission.Enter(table, cost).ConfigureAwait(false) is { } ticket) _tickets.Add(ticket);
             else rejections[table] = TableAdmission.Rejection(table);
         }
 
@@ -84,6 +83,8 @@ internal sealed class CallAdmission(TableAdmission admission, ItemSizes sizes, C
         // The wait has used up a part of the call's time, so the timeout does not show that any node has failed.
         if (_hasWaitedForMemory && operation.Exception?.InnerException is ApiException { IsCleanTimeout: true })
             operation = Task.FromException(ByteBudget.Rejection());
+        _tickets.Clear();
+        (_reserved, _hasWaitedForMemory) = ([], false);
         return Fault?.After(operation) ?? operation;
     }
 
@@ -93,7 +94,7 @@ internal sealed class CallAdmission(TableAdmission admission, ItemSizes sizes, C
     private ValueTask Add(TableDefinition table, int items, Ticket? ticket)
     {
         if (ticket is null) return ValueTask.FromException(TableAdmission.Rejection(table.Name));
-        _tickets = [.. _tickets, ticket];
+        _tickets.Add(ticket);
         var isBulky = items > 1 && sizes.HasLargeItems(table.Bucket);
         return Reserve(new(table.Name, items * sizes.Estimate(table.Bucket), isBulky));
     }

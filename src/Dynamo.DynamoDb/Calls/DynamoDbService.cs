@@ -93,10 +93,11 @@ internal sealed class DynamoDbService
     }
 
     /// <summary>Begins a call, which must end with <see cref="CallAdmission.Leave"/>.</summary>
-    public ApiCall Begin(RequestReader request, Utf8JsonWriter response, string? invocationId = null) =>
+    /// <remarks>It reuses the previous call with the same reader and writer, if one is given.</remarks>
+    public ApiCall Begin(RequestReader request, Utf8JsonWriter response, ApiCall? previous = null) =>
         WhyUnavailable() is { } reason
             ? throw ApiException.Unavailable(reason)
-            : new ApiCall(this, request, response) { InvocationId = invocationId };
+            : previous?.Restart() ?? new ApiCall(this, request, response);
 
     /// <summary>Runs a call of the node's own, with every permission, and discards its response.</summary>
     public async Task Call(ApiOperation operation, JsonObject request)

@@ -136,7 +136,7 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
         if (!ItemStore.HasTimeToWrite(call)) return Attempt.Retry;
 
         var condition = isBlind ? WriteCondition.None : WriteCondition.Unchanged;
-        var request = new ConsistentWriteRequest(_key, value, condition, new() { Timeout = call.Remaining })
+        var request = new ConsistentWriteRequest(_key, value, condition, call.Items.WriteOptions(call.Remaining))
         {
             Context = old?.Context ?? default,
             Capture = CaptureOf(table, changes),

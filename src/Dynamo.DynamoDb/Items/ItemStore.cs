@@ -10,7 +10,12 @@ internal sealed class ItemStore(INodePort node, TimeProvider time)
     // A write that is sent just before the deadline would turn a certain failure into an unknown outcome.
     private const double WriteReserve = 0.2;
 
+    // Most requests have almost their call's whole time left, so they can share the options of an earlier one.
+    private static readonly TimeSpan TimeoutTolerance = TimeSpan.FromMilliseconds(1);
+
     private readonly ItemQueue _queue = new(time);
+    private GetOptions _readOptions = GetOptions.None;
+    private PutOptions _writeOptions = PutOptions.None;
 
     public ItemSizes Sizes { get; } = new(time);
 
@@ -19,13 +24,17 @@ internal sealed class ItemStore(INodePort node, TimeProvider time)
         StoredItem.From(Measured(key, await Get(key, timeout).ConfigureAwait(false)));
 
     /// <summary>Works like <see cref="Read"/>, but returns the outcome, for <see cref="Measured"/>.</summary>
-    public Task<Outcome> Get(Key key, TimeSpan timeout) =>
-        node.Execute(new GetRequest(key, new GetOptions { Timeout = timeout }));
+    public Task<Outcome> Get(Key key, TimeSpan timeout) => node.Execute(new GetRequest(key, ReadOptions(timeout)));
 
     /// <summary>Reads an item's key for a write, which may need its exact version.</summary>
     public async Task<ItemRow> ReadRow(Key key, TimeSpan timeout, bool isExact) => ItemRow.Of(Measured(key, await node
-        .Execute(new GetRequest(key, new GetOptions { Timeout = timeout }) { NamesTombstone = isExact })
+        .Execute(new GetRequest(key, ReadOptions(timeout)) { NamesTombstone = isExact })
         .ConfigureAwait(false)));
+
+    /// <summary>Returns the options of a write, whose timeout is up to 1 ms shorter than the given one.</summary>
+    public PutOptions WriteOptions(TimeSpan timeout) =>
+        _writeOptions is var last && IsJustBelow(last.Timeout, timeout) ? last
+            : _writeOptions = new() { Timeout = timeout };
 
     /// <summary>Notes the size of the item that a read has returned.</summary>
     public Outcome Measured(Key key, Outcome read)
@@ -96,6 +105,13 @@ internal sealed class ItemStore(INodePort node, TimeProvider time)
     /// <summary>Returns the error for a call that has too little time left for a write.</summary>
     public static ApiException OutOfTime() => ApiException.Throttling(
         "Nothing was written: the item has too many concurrent writes, or the cluster is too slow. Retry later.");
+
+    private static bool IsJustBelow(TimeSpan? known, TimeSpan timeout) =>
+        known <= timeout && timeout - known < TimeoutTolerance;
+
+    private GetOptions ReadOptions(TimeSpan timeout) =>
+        _readOptions is var last && IsJustBelow(last.Timeout, timeout) ? last
+            : _readOptions = new() { Timeout = timeout };
 
     private async Task<ItemChange> ResultAfter(PendingWrite pending, ValueTask<Turn> entering) =>
         await ResultOf(pending, await entering.ConfigureAwait(false)).ConfigureAwait(false);

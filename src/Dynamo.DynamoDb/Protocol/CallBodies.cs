@@ -6,7 +6,7 @@ namespace Dynamo.DynamoDb;
 
 /// <summary>Receives and sends the bodies of one call, and counts them in the node's memory budgets.</summary>
 internal sealed class CallBodies(HttpContext http, TableAdmission admission, TimeProvider time, int maxRequestBytes)
-    : IBodyBudget, IDisposable
+    : IBodyBudget
 {
     // The server copies what it is given before it sends it.
     private const int SliceBytes = 256 << 10;
@@ -17,14 +17,16 @@ internal sealed class CallBodies(HttpContext http, TableAdmission admission, Tim
     private int _requestBytes, _responseBytes;
     private bool _isThrottled;
 
-    /// <summary>Returns the request's body. It counts as it arrives, so that a header alone reserves nothing.</summary>
-    /// <remarks>The bytes are valid until this instance is disposed.</remarks>
-    public async ValueTask<ReadOnlyMemory<byte>> Receive()
+    /// <summary>The request's body, which is valid until <see cref="Release"/>.</summary>
+    public ReadOnlyMemory<byte> Request { get; private set; }
+
+    /// <summary>Reads the request's body. It counts as it arrives, so that a header alone reserves nothing.</summary>
+    public async Task Receive()
     {
         try
         {
             _rented = ArrayPool<byte>.Shared.Rent(BodyReader.InitialSize(http.Request));
-            return await BodyReader.Read(http.Request, maxRequestBytes, _rented, this, default).ConfigureAwait(false)
+            Request = await BodyReader.Read(http.Request, maxRequestBytes, _rented, this, default).ConfigureAwait(false)
                 ?? throw TooLarge();
         }
         catch (Exception ex) when (ex is IOException or ConnectionAbortedException or OperationCanceledException)
@@ -33,12 +35,11 @@ internal sealed class CallBodies(HttpContext http, TableAdmission admission, Tim
         }
     }
 
-    /// <summary>Returns the content of the received body, which counts in addition if it was compressed.</summary>
-    public ReadOnlyMemory<byte> Decode(ReadOnlyMemory<byte> body) =>
-        GzipBody.IsUsedBy(http.Request) ? Decompress(body) : body;
+    /// <summary>Replaces a compressed body with its content, which counts in addition. Returns the body.</summary>
+    public ReadOnlyMemory<byte> Decode() => GzipBody.IsUsedBy(http.Request) ? Request = Decompress(Request) : Request;
 
     /// <summary>Sends the response. One to another region is not counted, as its link may be slow for long.</summary>
-    public async ValueTask Send(ReadOnlyMemory<byte> body, bool isToRegion)
+    public async Task Send(ReadOnlyMemory<byte> body, bool isToRegion)
     {
         if (body.Length > ByteBudget.Negligible && !isToRegion)
             admission.ItemBytes.OnSending(_responseBytes = body.Length);
@@ -55,12 +56,12 @@ internal sealed class CallBodies(HttpContext http, TableAdmission admission, Tim
         while (!body.IsEmpty);
     }
 
-    public void Dispose()
+    public void Release()
     {
         // A use after the call then finds zeros, and never another client's request.
         ArrayPool<byte>.Shared.Return(_rented, clearArray: true);
-        _rented = [];
         admission.BodyBytes.Release(_requestBytes);
+        (_rented, Request, _requestBytes) = ([], default, 0);
         if (_responseBytes == 0) return;
         admission.ItemBytes.OnSent(_responseBytes);
         lock (http) _responseBytes = 0;

@@ -109,7 +109,7 @@ internal sealed class DynamoDbServer : ITableApi, IAsyncDisposable
     {
         // If no node has a port, nothing else would count, restore or purge the console's tables.
         StartSweep();
-        return _dispatcher.Serve(http, grant);
+        return _dispatcher.Connect(http, grant).Serve();
     }
 
     /// <inheritdoc/>

@@ -55,7 +55,7 @@ internal sealed class WarmUpCalls : IDisposable
             Request = { Method = "POST", Host = new HostString("localhost"), Body = body, ContentLength = body.Length },
         };
         http.Request.Headers["X-Amz-Target"] = $"DynamoDB_20120810.{operation}";
-        await _dispatcher.ProcessRequestAsync(http).ConfigureAwait(false);
+        await _dispatcher.Process(_dispatcher.Connect(http)).ConfigureAwait(false);
 
         // The call may have ended on one of the node's own threads.
         await TableRuntime.Yield();

@@ -19,7 +19,7 @@ internal sealed partial class RequestReader
     public string? OnlyTable { get; private set; }
 
     /// <summary>The caller's permissions, on the top-level reader. It is null if the node has no access keys.</summary>
-    public Authorization? Authorization { get; init; }
+    public Authorization? Authorization { get; set; }
 
     /// <summary>The keys and items that the call uses, on the top-level reader; null if it is not recorded.</summary>
     public CallUsage? Usage { get; init; }
@@ -28,8 +28,10 @@ internal sealed partial class RequestReader
     /// <remarks>Read it first: like DynamoDB, this throws at once if the name is invalid.</remarks>
     public string TableName(string name = "TableName", Right? permission = null)
     {
+        var isRepeated = _previousTable is { } last && Element(name, JsonValueKind.String)?.ValueEquals(last) == true;
+
         // Only an invalid name needs its path.
-        var table = String(name) is not { } text ? Missing(name, "")
+        var table = (isRepeated ? _previousTable : String(name)) is not { } text ? Missing(name, "")
             : TableNameOf(text, IsName(text) ? name : PathOf(name), permission);
         ThrowIfInvalid();
         return table;

@@ -7,7 +7,7 @@ namespace Dynamo.DynamoDb;
 internal sealed class ResponseBody : IBufferWriter<byte>, IDisposable
 {
     private const int InitialBytes = 4096, MaxMessageLength = 8192;
-    private byte[] _buffer = ArrayPool<byte>.Shared.Rent(InitialBytes);
+    private byte[] _buffer = [];
     private int _length;
 
     public ResponseBody()
@@ -33,8 +33,7 @@ internal sealed class ResponseBody : IBufferWriter<byte>, IDisposable
     /// <summary>Replaces whatever has been written with an error.</summary>
     public void WriteError(ApiException error)
     {
-        Json.Reset();
-        _length = 0;
+        Clear();
         Json.WriteStartObject();
         Json.WriteString("__type", $"{NamespaceOf(error.Code)}#{error.Code}");
         // The API's model capitalizes the member in a few errors, and some SDKs read only that spelling.
@@ -44,7 +43,7 @@ internal sealed class ResponseBody : IBufferWriter<byte>, IDisposable
         error.WriteDetails?.Invoke(Json);
     }
 
-    /// <summary>Ends the object and returns its bytes, which are valid until this instance is disposed.</summary>
+    /// <summary>Ends the object and returns its bytes, which are valid until it is cleared or disposed.</summary>
     public ReadOnlyMemory<byte> Complete()
     {
         Json.WriteEndObject();
@@ -59,7 +58,7 @@ internal sealed class ResponseBody : IBufferWriter<byte>, IDisposable
         var needed = _length + Math.Max(sizeHint, 1);
         if (needed > _buffer.Length)
         {
-            var larger = ArrayPool<byte>.Shared.Rent(Math.Max(needed, 2 * _buffer.Length));
+            var larger = ArrayPool<byte>.Shared.Rent(Math.Max(needed, Math.Max(InitialBytes, 2 * _buffer.Length)));
             _buffer.AsSpan(0, _length).CopyTo(larger);
             ArrayPool<byte>.Shared.Return(_buffer);
             _buffer = larger;
@@ -70,11 +69,18 @@ internal sealed class ResponseBody : IBufferWriter<byte>, IDisposable
 
     public Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
 
+    /// <summary>Discards everything, including the start of the object, and gives the buffer back.</summary>
+    public void Clear()
+    {
+        Json.Reset();
+        ArrayPool<byte>.Shared.Return(_buffer);
+        (_buffer, _length) = ([], 0);
+    }
+
     public void Dispose()
     {
+        Clear();
         Json.Dispose();
-        ArrayPool<byte>.Shared.Return(_buffer);
-        _buffer = [];
     }
 
     private static string NamespaceOf(string code) => code switch

@@ -15,6 +15,7 @@ internal sealed class Item : IEquatable<Item>
     private const int MaxStackNameBytes = 256, Headroom = 64;
 
     private int _size = -1;
+    private byte _lookups;
     private bool _hasHeadroom;
 
     /// <summary>Creates an item from the entries of a map.</summary>
@@ -57,17 +58,21 @@ internal sealed class Item : IEquatable<Item>
         {
             Span<byte> utf8 = stackalloc byte[MaxStackNameBytes];
             utf8 = Encoding.UTF8.TryGetBytes(name, utf8, out var used) ? utf8[..used] : Encoding.UTF8.GetBytes(name);
-            return Index.Member(Map, utf8);
+
+            // Most items are asked only for their keys, which is not worth an index.
+            if (_lookups >= ValueIndex.MaxScans) return Index.Member(Map, utf8);
+            _lookups++;
+            return Map.Member(utf8);
         }
     }
 
     /// <summary>Reads and validates a JSON map of attributes. The caller checks its exact size.</summary>
     /// <exception cref="ApiException">A name or value is invalid, or the item is clearly too large.</exception>
-    public static Item Read(JsonElement json) => new(new ValueReader(MaxSize, TooLargeMessage).ReadItem(json));
+    public static Item Read(JsonElement json) => new(ValueReader.ForItem().ReadItem(json));
 
     /// <summary>Works like <see cref="Read"/>, and leaves room for <see cref="WithPrefix"/>.</summary>
     public static Item ReadToStore(JsonElement json) =>
-        new(new ValueReader(MaxSize, TooLargeMessage).ReadItem(json, Headroom)) { _hasHeadroom = true };
+        new(ValueReader.ForItem().ReadItem(json, Headroom)) { _hasHeadroom = true };
 
     /// <summary>Wraps stored bytes without copying or checking them.</summary>
     /// <remarks>If their structure is corrupt, other members throw <see cref="InvalidDataException"/>.</remarks>

@@ -24,6 +24,9 @@ internal sealed class ValueReader(int maxSize, string tooLargeMessage)
     [ThreadStatic]
     private static byte[]? t_scratch;
 
+    [ThreadStatic]
+    private static ValueReader? t_ofItems;
+
     private int _remaining = maxSize, _scratchUsed;
 
     /// <summary>Gets whether the limit has been exceeded.</summary>
@@ -31,6 +34,14 @@ internal sealed class ValueReader(int maxSize, string tooLargeMessage)
 
     /// <summary>Creates the reader for all values of a request parameter that holds operands.</summary>
     public static ValueReader ForOperands(string parameter) => new(MaxOperandBytes, parameter + " exceeds max size");
+
+    /// <summary>Returns the calling thread's reader, for one item that is read at once.</summary>
+    public static ValueReader ForItem()
+    {
+        var reader = t_ofItems ??= new(Item.MaxSize, Item.TooLargeMessage);
+        (reader._remaining, reader._scratchUsed) = (Item.MaxSize, 0);
+        return reader;
+    }
 
     /// <summary>Reads the value of a top-level attribute or an operand.</summary>
     public AttributeValue Read(JsonElement json)

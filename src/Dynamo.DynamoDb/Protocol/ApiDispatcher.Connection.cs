@@ -1,0 +1,161 @@
+using System.Globalization;
+using System.IO.Hashing;
+using System.Text.Json;
+using Microsoft.AspNetCore.Http;
+
+namespace Dynamo.DynamoDb;
+
+internal sealed partial class ApiDispatcher
+{
+    /// <summary>Serves the calls of one connection, one after another.</summary>
+    /// <remarks>A call's state is in fields, because local variables would be allocated for every call.</remarks>
+    /// <param name="dispatcher">The dispatcher.</param>
+    /// <param name="service">Its service.</param>
+    /// <param name="http">The context that the connection's requests share.</param>
+    /// <param name="grant">
+    /// The permission of a caller whose token and origin the HTTP port has checked, or null to check a signature.
+    /// </param>
+    internal sealed class Connection(
+        ApiDispatcher dispatcher, DynamoDbService service, HttpContext http, Grant? grant = null)
+    {
+        // The next call reuses these three, unless Release drops them.
+        private CallBodies? _bodies;
+        private ResponseBody? _response;
+        private ApiCall? _call;
+
+        private CallState _current;
+
+        public HttpContext Http => http;
+
+        public Func<Task> Route => field ??= () => dispatcher.Route(this);
+
+        /// <summary>Serves the current request as a call.</summary>
+        public async Task Serve()
+        {
+            Begin();
+            try
+            {
+                try
+                {
+                    await Receive().ConfigureAwait(false);
+                    await (_current.Running = Start()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                    _current.Running = _call!.Admission.Leave(_current.Running);
+                    _current.Error = _current.Running.Exception?.InnerException as ApiException;
+                    if (_current.Error is null) await _current.Running.ConfigureAwait(false);
+                    CompleteResponse();
+                }
+#pragma warning disable CA1031 // Every failure must reach the client as an error of the protocol.
+                catch (Exception ex)
+#pragma warning restore CA1031
+                {
+                    _current.Error = ex as ApiException
+                        ?? dispatcher.Unexpected(ex, _current.Operation, _current.Origin.RequestId);
+                    CompleteResponse();
+                }
+                finally
+                {
+                    Interlocked.Decrement(ref dispatcher._inFlight);
+                    _current.Telemetry.Attribute(
+                        _current.Origin, _current.Operation, _bodies!.Request, _current.Request, _current.Error);
+                    _current.Json?.Dispose();
+                }
+
+                if (_current.Error?.Code == "ThrottlingException")
+                    await service.Admission.PaceRejection(_current.Operation?.Name == "SearchVectors")
+                        .ConfigureAwait(false);
+                await Send().ConfigureAwait(false);
+            }
+            finally
+            {
+                Release();
+            }
+        }
+
+        private void Begin()
+        {
+            var target = http.Request.Headers["X-Amz-Target"].ToString();
+            var operation = ApiOperations.Find(target) ?? (grant is null ? null : ConsoleOperations.Find(target));
+            var requestId = $"{dispatcher._requestIdPrefix}{Interlocked.Increment(ref dispatcher._requests):X16}";
+            _current = new(target, operation, new(service, http, operation)) { Origin = new(http, requestId) };
+            _bodies ??= new CallBodies(http, service.Admission, service.Time, MaxBodyBytes);
+            if (_response is null) _response = new ResponseBody();
+            else _response.Json.WriteStartObject();
+        }
+
+        private Task Receive()
+        {
+            var inFlight = Interlocked.Increment(ref dispatcher._inFlight);
+            _current.Signature = grant is null ? dispatcher._authenticator.CheckHeaders(http.Request) : null;
+            _current.Origin = _current.Origin.Claimed();
+            dispatcher.Admit(inFlight);
+            return _bodies!.Receive();
+        }
+
+        private Task Start()
+        {
+            var keys = _current.Signature is not { } signature ? null
+                : dispatcher._authenticator.Verify(signature, http.Request, _bodies!.Request.Span);
+            _current.Origin = _current.Origin.Accepted(grant, keys);
+            http.Features.Get<ConnectionLimiter.ConnectionSlot>()?.MarkActive();
+            var operation = _current.Operation ?? throw ApiOperation.Unknown(_current.Target);
+            var authorization = grant is not null ? new Authorization(grant, operation)
+                : keys is not null ? new Authorization(keys, operation) : null;
+            var json = (_current.Json = RequestJson.Parse(_bodies!.Decode())).RootElement;
+            var request = _current.Request = _call?.Request.Restart(json) ?? new RequestReader(json) { Usage = new() };
+            request.Authorization = authorization;
+            var routed = Forwarding.Route(operation, service.Region, http.Request.Headers.Authorization);
+            var fault = service.Hooks?.Faults.For(operation.Name, json);
+            _call = service.Begin(request, _response!.Json, _call);
+            _call.InvocationId = http.Request.Headers["amz-sdk-invocation-id"];
+            _call.Admission.Fault = fault;
+            return routed.Run(_call);
+        }
+
+        private void CompleteResponse()
+        {
+            if (_current.Error is { } error) _response!.WriteError(error);
+            if (_current.Error is not null || _current.Operation!.HasOutput) _current.Response = _response!.Complete();
+        }
+
+        private Task Send()
+        {
+            var (error, bytes, response) = (_current.Error, _current.Response, http.Response);
+
+            // A TCP load balancer can move a client to another node only when it reconnects.
+            if (error is { Status: >= 500 } && dispatcher.WhyIsolated() is not null)
+                response.Headers.Connection = "close";
+            response.StatusCode = error?.Status ?? 200;
+            response.ContentType = "application/x-amz-json-1.0";
+            response.ContentLength = bytes.Length;
+            response.Headers["x-amzn-RequestId"] = _current.Origin.RequestId;
+            response.Headers["x-amz-crc32"] = Crc32.HashToUInt32(bytes.Span).ToString(CultureInfo.InvariantCulture);
+            _current.Telemetry.End(_current.Origin.RequestId, _current.Request?.OnlyTable ?? "", error);
+            return _bodies!.Send(bytes, isToRegion: _current.Operation?.IsBetweenRegions() == true);
+        }
+
+        // Other calls, and failed ones, may leave tasks behind, and a large response a timer. Those must never see the
+        // state of a later call.
+        private void Release()
+        {
+            var isReusable = _current is { Error: null, Response.Length: <= ByteBudget.Negligible }
+                && IsOnOneItem(_current.Operation);
+            _current = default;
+            _bodies!.Release();
+            _response!.Clear();
+            if (isReusable) return;
+            _response.Dispose();
+            (_bodies, _response, _call) = (null, null, null);
+        }
+
+        private record struct CallState(string Target, ApiOperation? Operation, CallTelemetry Telemetry)
+        {
+            public CallOrigin Origin;
+            public RequestSignature? Signature;
+            public JsonDocument? Json;
+            public RequestReader? Request;
+            public Task? Running;
+            public ApiException? Error;
+            public ReadOnlyMemory<byte> Response;
+        }
+    }
+}
