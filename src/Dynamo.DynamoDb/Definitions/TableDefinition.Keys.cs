@@ -7,13 +7,16 @@ namespace Dynamo.DynamoDb;
 internal sealed partial record TableDefinition
 {
     /// <summary>Returns the key for a <c>Key</c> parameter, which must have exactly the key attributes.</summary>
-    public Key KeyOf(Item key)
+    public Key KeyOf(Item key) => KeyOfMap(key.Map);
+
+    /// <inheritdoc cref="KeyOf(Item)"/>
+    public Key KeyOfMap(AttributeValue key)
     {
-        if (key.Count != Keys.Length) throw KeyMismatch();
+        if (key.Entries.Count() != Keys.Length) throw KeyMismatch();
         return KeyOf(Require(PartitionKey), SortKey is { } sort ? Require(sort) : null);
 
         AttributeValue Require(KeyAttribute attribute) =>
-            key[attribute.Name] is { } value && value.Type == attribute.Type ? value : throw KeyMismatch();
+            key.Member(attribute.Name) is { } value && value.Type == attribute.Type ? value : throw KeyMismatch();
 
         static ApiException KeyMismatch() =>
             ApiException.Validation("The provided key element does not match the schema");

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Dynamo.DynamoDb;
 
 /// <summary>One turn of an item, in which the writes that wait for it are applied by one compare-and-set.</summary>
@@ -84,7 +86,8 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
             : capture;
 
     // Writes that run out of time are reported and removed from the list.
-    private async Task<Attempt> Apply(List<PendingWrite> writes, int maxWrites)
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<Attempt> Apply(List<PendingWrite> writes, int maxWrites)
     {
         try
         {
@@ -106,7 +109,8 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
         }
     }
 
-    private async Task<Attempt> TryApply(List<PendingWrite> writes)
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<Attempt> TryApply(List<PendingWrite> writes)
     {
         var call = (writes is [var only] ? only : writes.MinBy(static write => write.Call.Remaining)!).Call;
         var isBlind = !_isExact && !writes.Exists(static write => write.NeedsRead);

@@ -11,19 +11,16 @@ internal static class ItemOperations
         var isConsistent = request.Boolean("ConsistentRead") ?? false;
         var capacity = ConsumedCapacity.Read(call);
         request.ThrowIfInvalid();
-        var key = Item.Read(keyJson);
+        var key = ValueReader.ForItem().ReadItem(keyJson);
         var projection = RequestExpressions.Read(request.Json, ExpressionKinds.Projection).Projection;
 
-        var table = await call.Catalog.Get(tableName).ConfigureAwait(false);
-        var storedKey = table.KeyOf(key);
-        call.Usage?.OnKey(table, storedKey);
-        await call.Admission.Enter(table, CallCost.Read).ConfigureAwait(false);
+        var (table, storedKey) = await AdmitRead(call, tableName, key).ConfigureAwait(false);
         var outcome = await call.Items.Get(storedKey, call.Remaining).ConfigureAwait(false);
-        var item = StoredItem.From(call.Items.Measured(storedKey, outcome));
+        var found = StoredItem.AttributesIn(call.Items.Measured(storedKey, outcome));
 
-        if (item is not null) call.Response.WriteItem("Item", projection?.Apply(item) ?? item);
+        if (found is { } map) call.Response.WriteItem("Item", projection?.Apply(new Item(map)).Map ?? map);
         if (!capacity.IsRequested) return;
-        capacity.AddRead(table, item?.Size ?? 0, isConsistent);
+        capacity.AddRead(table, found is null ? 0 : new Item(found.Value).Size, isConsistent);
         capacity.WriteTo(call.Response);
     }
 
@@ -32,6 +29,16 @@ internal static class ItemOperations
     public static Task UpdateItem(ApiCall call) => Write(call, WriteKind.Update);
 
     public static Task DeleteItem(ApiCall call) => Write(call, WriteKind.Delete);
+
+    // It seldom waits, so its variables are seldom moved to the heap, unlike those of its caller.
+    private static async ValueTask<(TableDefinition, Key)> AdmitRead(ApiCall call, string tableName, AttributeValue key)
+    {
+        var table = await call.Catalog.Get(tableName).ConfigureAwait(false);
+        var storedKey = table.KeyOfMap(key);
+        call.Usage?.OnKey(table, storedKey);
+        await call.Admission.Enter(table, CallCost.Read).ConfigureAwait(false);
+        return (table, storedKey);
+    }
 
     private static async Task Write(ApiCall call, WriteKind kind)
     {

@@ -24,7 +24,8 @@ internal sealed class ItemStore(INodePort node, TimeProvider time)
         StoredItem.From(Measured(key, await Get(key, timeout).ConfigureAwait(false)));
 
     /// <summary>Works like <see cref="Read"/>, but returns the outcome, for <see cref="Measured"/>.</summary>
-    public Task<Outcome> Get(Key key, TimeSpan timeout) => node.Execute(new GetRequest(key, ReadOptions(timeout)));
+    public Task<Outcome> Get(Key key, TimeSpan timeout) =>
+        node.Execute(new GetRequest(key, ReadOptions(timeout)) { OmitsContext = true });
 
     /// <summary>Reads an item's key for a write, which may need its exact version.</summary>
     public async Task<ItemRow> ReadRow(Key key, TimeSpan timeout, bool isExact) => ItemRow.Of(Measured(key, await node

@@ -16,9 +16,12 @@ internal static class StoredItem
     private static WireWriter? t_head;
 
     /// <summary>Decodes the result of a get. Returns null if there is no item, and throws for a failure.</summary>
-    public static Item? From(Outcome outcome) => outcome switch
+    public static Item? From(Outcome outcome) => AttributesIn(outcome) is { } map ? new Item(map) : null;
+
+    /// <inheritdoc cref="From"/>
+    public static AttributeValue? AttributesIn(Outcome outcome) => outcome switch
     {
-        Found found => Decode(found.Siblings[0].Value!),
+        Found found => AttributesIn(found.Siblings[0].Value!),
         NotFound => null,
         _ => throw ApiException.From(outcome),
     };
@@ -70,7 +73,9 @@ internal static class StoredItem
 
     /// <summary>Returns the attributes in a value, without copying them, or null for a marker.</summary>
     /// <exception cref="InvalidDataException">The value is not an item in a known format.</exception>
-    public static Item? Decode(Value value)
+    public static Item? Decode(Value value) => AttributesIn(value) is { } map ? new Item(map) : null;
+
+    private static AttributeValue? AttributesIn(Value value)
     {
         if (IsMarker(value)) return null;
         var payload = IndexedValue.PayloadOf(value);
@@ -81,10 +86,10 @@ internal static class StoredItem
             throw new InvalidDataException($"A stored item is damaged, or has the unknown format {format}.");
 
         // A copy or a backup can supply any bytes, and the code that sizes or writes an item is recursive.
-        var item = Item.FromBytes(payload[from.Position..]);
-        return item.Map.IsDeeperThan(1 + AttributeValue.MaxLevels)
+        var map = new AttributeValue(AttributeType.M, payload[from.Position..]);
+        return map.IsDeeperThan(1 + AttributeValue.MaxLevels)
             ? throw new InvalidDataException($"A stored item has more than {AttributeValue.MaxLevels} nesting levels.")
-            : item;
+            : map;
     }
 
     private static ReadOnlyMemory<byte> BodyOf(List<byte[]>? terms, Item? item, Stamp stamp)

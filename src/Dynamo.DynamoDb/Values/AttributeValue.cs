@@ -14,7 +14,7 @@ internal readonly struct AttributeValue(AttributeType type, ReadOnlyMemory<byte>
     /// <summary>The deepest nesting of an attribute, and the longest document path. A scalar has one level.</summary>
     public const int MaxLevels = 32;
 
-    private const int DocumentOverhead = 3, MaxStackEntries = 256;
+    private const int DocumentOverhead = 3, MaxStackEntries = 256, MaxStackNameBytes = 256;
 
     private static readonly byte[] Booleans = [0, 1];
 
@@ -105,6 +105,14 @@ internal readonly struct AttributeValue(AttributeType type, ReadOnlyMemory<byte>
     public string AsString() => Encoding.UTF8.GetString(bytes.Span);
 
     public Number AsNumber() => new(bytes);
+
+    /// <summary>Returns the map's value for a name, or null. It searches through an index, if one is given.</summary>
+    public AttributeValue? Member(string name, ValueIndex? index = null)
+    {
+        Span<byte> utf8 = stackalloc byte[MaxStackNameBytes];
+        utf8 = Encoding.UTF8.TryGetBytes(name, utf8, out var used) ? utf8[..used] : Encoding.UTF8.GetBytes(name);
+        return index is null ? Member(utf8) : index.Member(this, utf8);
+    }
 
     /// <summary>Returns the map's value for a UTF-8 name; null if there is none, or if this is not a map.</summary>
     public AttributeValue? Member(ReadOnlySpan<byte> name)

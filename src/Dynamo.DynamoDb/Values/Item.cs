@@ -12,8 +12,9 @@ internal sealed class Item : IEquatable<Item>
 
     public const string TooLargeMessage = "Item size has exceeded the maximum allowed size";
 
-    private const int MaxStackNameBytes = 256, Headroom = 64;
+    private const int Headroom = 64;
 
+    private ValueIndex? _index;
     private int _size = -1;
     private byte _lookups;
     private bool _hasHeadroom;
@@ -30,7 +31,7 @@ internal sealed class Item : IEquatable<Item>
     public ReadOnlyMemory<byte> Bytes => Map.Bytes;
 
     /// <summary>Gets the index for lookups in the item and its nested values.</summary>
-    public ValueIndex Index => field ??= new ValueIndex();
+    public ValueIndex Index => _index ??= new ValueIndex();
 
     public bool IsEmpty => Bytes.IsEmpty;
 
@@ -52,19 +53,9 @@ internal sealed class Item : IEquatable<Item>
     }
 
     /// <summary>Gets a top-level attribute, or null if the item does not have it.</summary>
-    public AttributeValue? this[string name]
-    {
-        get
-        {
-            Span<byte> utf8 = stackalloc byte[MaxStackNameBytes];
-            utf8 = Encoding.UTF8.TryGetBytes(name, utf8, out var used) ? utf8[..used] : Encoding.UTF8.GetBytes(name);
-
-            // Most items are asked only for their keys, which is not worth an index.
-            if (_lookups >= ValueIndex.MaxScans) return Index.Member(Map, utf8);
-            _lookups++;
-            return Map.Member(utf8);
-        }
-    }
+    /// <remarks>Most items are asked only for their keys, which is not worth an index.</remarks>
+    public AttributeValue? this[string name] =>
+        Map.Member(name, _index is null && ++_lookups <= ValueIndex.MaxScans ? null : Index);
 
     /// <summary>Reads and validates a JSON map of attributes. The caller checks its exact size.</summary>
     /// <exception cref="ApiException">A name or value is invalid, or the item is clearly too large.</exception>

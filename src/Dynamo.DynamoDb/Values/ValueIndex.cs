@@ -19,7 +19,7 @@ internal sealed class ValueIndex
     private ConcurrentDictionary<ReadOnlyMemory<byte>, Layout>? _layouts;
     private int _scans;
 
-    /// <inheritdoc cref="AttributeValue.Member"/>
+    /// <inheritdoc cref="AttributeValue.Member(ReadOnlySpan{byte})"/>
     public AttributeValue? Member(AttributeValue map, ReadOnlySpan<byte> name)
     {
         if (map.Type != AttributeType.M || LayoutOf(map) is not { Offsets: var offsets }) return map.Member(name);

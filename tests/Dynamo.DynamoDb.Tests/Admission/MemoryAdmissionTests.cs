@@ -172,7 +172,7 @@ public sealed class MemoryAdmissionTests : ItemTableTest
         var http = new DefaultHttpContext { Request = { Body = request }, Response = { Body = response } };
         http.Features.Set<IHttpRequestLifetimeFeature>(_connection);
         http.Request.Headers["X-Amz-Target"] = TestCluster.TargetOf(operation);
-        await new ApiDispatcher(Service, options, secrets).Serve(http, Grant.Unrestricted)
+        await new ApiDispatcher(Service, options, secrets).Connect(http, Grant.Unrestricted).Serve()
             .WaitAsync(TimeSpan.FromMinutes(1));
     }
 

@@ -60,9 +60,12 @@ public sealed class ProtocolTests : SharedClusterTest
     {
         var http = new Microsoft.AspNetCore.Http.DefaultHttpContext { Request = { Body = new MemoryStream([1, 2]) } };
         var admission = new TableAdmission(null!, TimeProvider.System, NodeSettings.Standard, maxCalls: 1);
-        ReadOnlyMemory<byte> body;
-        using (var bodies = new CallBodies(http, admission, TimeProvider.System, maxRequestBytes: 2))
-            Assert.Equal([1, 2], (body = await bodies.Receive()).ToArray());
+        var bodies = new CallBodies(http, admission, TimeProvider.System, maxRequestBytes: 2);
+        await bodies.Receive();
+        var body = bodies.Request;
+        Assert.Equal([1, 2], body.ToArray());
+
+        bodies.Release();
 
         Assert.Equal([0, 0], body.ToArray());
     }

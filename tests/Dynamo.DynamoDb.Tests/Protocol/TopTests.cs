@@ -114,7 +114,7 @@ public sealed class TopTests
             using var body = new MemoryStream(Encoding.UTF8.GetBytes(json));
             var http = new DefaultHttpContext { Request = { Body = body } };
             http.Request.Headers["X-Amz-Target"] = operation.Target;
-            await new ApiDispatcher(overloaded, options, secrets).Serve(http, Grant.Unrestricted)
+            await new ApiDispatcher(overloaded, options, secrets).Connect(http, Grant.Unrestricted).Serve()
                 .WaitAsync(TimeSpan.FromSeconds(60));
             requests++;
             var key = Assert.Single(top.Read(5).ThrottledKeys);
