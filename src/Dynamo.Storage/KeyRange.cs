@@ -3,7 +3,7 @@ using Dynamo.Core;
 namespace Dynamo.Storage;
 
 /// <summary>The keys of a scan: one bucket, one CRDT's rows or all keys, optionally after a given key.</summary>
-internal readonly struct KeyRange
+internal sealed record KeyRange
 {
     // The lowest names of a plain key and of a CRDT row, which starts with the length of its key.
     private static readonly byte[] LowestName = [0], LowestRow = [0, 1, 0];
