@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Runtime.InteropServices;
 using Dynamo.Core;
 
 namespace Dynamo.Storage;
@@ -16,10 +15,10 @@ namespace Dynamo.Storage;
 /// <param name="Length">The number of omitted bytes.</param>
 internal readonly record struct BackReference(int SourceOffset, int SourceBytes, int At, int Length)
 {
-    // A reference costs a second read, so it must save this many bytes, and a quarter of both records.
-    private const int MinLength = 256, MaxRatio = 4;
+    /// <summary>A reference costs a second read, so it must save this much, and a quarter of both records.</summary>
+    public const int MinLength = 256;
 
-    private const int ProbeBytes = 32;
+    private const int MaxRatio = 4, ProbeBytes = 32;
 
     public bool IsNone => Length == 0;
 
@@ -37,7 +36,7 @@ internal readonly record struct BackReference(int SourceOffset, int SourceBytes,
         if (offset < minOffset || Math.Min(body.Length, bytes) < minLength) return default;
 
         // Most writes replace the value, which shows without reading the file.
-        if (body.IndexOf(MemoryMarshal.AsBytes([previous.Tail])) < 0) return default;
+        if (!previous.Tail.MayOccurIn(body)) return default;
 
         // The row cache would not do: the write that repairs a corrupt record must not refer to the corrupt bytes.
         var buffer = ArrayPool<byte>.Shared.Rent(bytes);

@@ -131,7 +131,7 @@ internal sealed class LoggedRowTable(PackedList? entries = null)
     [StructLayout(LayoutKind.Sequential, Pack = 1)]
     private readonly record struct Header(
         int Partition, byte BucketBytes, ushort NameBytes, byte File, byte Kind, int Offset, int BodyBytes, uint Sum,
-        ulong Generation, ulong Floor, Token Position, BackReference Reference, uint Tail);
+        ulong Generation, ulong Floor, Token Position, BackReference Reference, BodyTail Tail);
 
     private readonly struct Target(PartitionId partition, Key? key) : PackedList.ITarget
     {

@@ -90,10 +90,9 @@ internal sealed class RedoSegment(int number, RedoFile file, ulong salt, DataKey
 }
 
 /// <summary>The location and summary of a record in the redo log. The body itself stays in the file.</summary>
-/// <remarks><c>Tail</c> holds the body's last four bytes, for <see cref="BackReference.Find"/>.</remarks>
 internal readonly record struct LoggedRow(
     RedoSegment Segment, int Offset, int BodyBytes, uint Sum, ulong Generation, ulong Floor, RowKind Kind,
-    BackReference Reference = default, uint Tail = 0)
+    BackReference Reference = default, BodyTail Tail = default)
 {
     public long Position => RedoSegment.PositionOf(Segment.Number, Offset);
 
@@ -106,7 +105,7 @@ internal readonly record struct LoggedRow(
     public static LoggedRow Of(RedoSegment segment, int offset, PackedRow row, BackReference reference) =>
         new(
             segment, offset, row.Body.Length, ChecksumOf(row.Body), row.Generation, row.Floor, row.Kind, reference,
-            row.Body.Length < sizeof(uint) ? 0 : BitConverter.ToUInt32(row.Body, row.Body.Length - sizeof(uint)));
+            BodyTail.Of(row.Body));
 
     /// <summary>Reads the record's bytes; null if they are corrupt.</summary>
     /// <exception cref="SqliteFailure">The file cannot be read.</exception>
