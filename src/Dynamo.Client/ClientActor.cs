@@ -139,7 +139,7 @@ internal sealed partial class ClientActor : UntypedActor
             case ClientChunk chunk:
                 var error = _assembler.Add(Sender, chunk.Bytes.Span, now, out var whole);
                 if (error is not null) WarnRejected("a chunk", error.Message);
-                else if (whole is not null) OnReplies(whole, now);
+                else if (!whole.IsEmpty) OnReplies(Copy.Of(whole), now);
                 break;
             case RingSnapshot snapshot:
                 OnRing(snapshot, now);

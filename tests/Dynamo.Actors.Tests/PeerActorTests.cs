@@ -33,6 +33,18 @@ public sealed class PeerActorTests : NodeTestKit
     }
 
     [Fact]
+    public void Requests_reach_a_peer_that_never_replies_in_their_order()
+    {
+        var link = StartPeerActor(Wiring);
+        for (var id = 1UL; id <= 20; id++)
+        {
+            link.Tell(new Effect.Send(Node2, new PaxosRead(new RequestId(id), Key.Of("b", "k"), 1)));
+            var sent = Assert.Single(Decode(_wire.FishForMessage<PeerFrame>(static _ => true), out _));
+            Assert.Equal(new RequestId(id), Assert.IsType<PaxosRead>(sent).Id);
+        }
+    }
+
+    [Fact]
     public void Outgoing_messages_are_counted_by_purpose_and_frames_are_counted()
     {
         var link = StartPeerActor(Wiring);

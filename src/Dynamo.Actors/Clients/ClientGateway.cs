@@ -67,7 +67,7 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
             case ClientChunk chunk:
                 if (_assembler.Add(Sender, chunk.Bytes.Span, _wiring.Clock.Now, out var whole) is { } error)
                     _rejections.Rejected("a chunk", Sender.Path.Address.ToString(), error.Message);
-                else if (whole is not null) OnRequests(whole);
+                else if (!whole.IsEmpty) OnRequests(Copy.Of(whole));
                 break;
             case RingRequest request when _wiring.View is { } view:
                 Sender.Tell(Snapshot(view, request.Known));
@@ -154,11 +154,11 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
     // Sends a batch and keeps it for reuse, because a new one would allocate and grow a buffer for every flush.
     private void Send(IActorRef client, Batch batch)
     {
-        batch.Outcomes.Flush((count, entries) =>
+        batch.Outcomes.Flush(client, (to, count, entries) =>
         {
             BeginReply(count);
             _writer.Raw(entries);
-            Send(client, batch.HasPages);
+            Send(to, batch.HasPages);
             return true;
         });
         batch.HasPages = false;

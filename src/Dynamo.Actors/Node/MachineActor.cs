@@ -247,11 +247,14 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool shares
     }
 
     /// <summary>Sends a message to this actor from any thread.</summary>
-    protected void Post(object message)
+    protected void Post(object message) => Post(_self, message);
+
+    /// <summary>Sends a message from a thread that may outlive the actor system.</summary>
+    public static void Post(IActorRef to, object message)
     {
         try
         {
-            _self.Tell(message, ActorRefs.NoSender);
+            to.Tell(message, ActorRefs.NoSender);
         }
         catch (RejectedExecutionException)
         {

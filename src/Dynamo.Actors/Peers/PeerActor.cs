@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Cluster;
+using Akka.Dispatch;
 using Akka.Event;
 using Akka.Remote;
 using Dynamo.Client;
@@ -19,8 +20,8 @@ namespace Dynamo.Actors;
 /// </code>
 /// <see cref="PeerConnections"/> decides which senders are accepted.
 /// Messages are batched per peer until the work already queued on the dispatcher is done, because cost depends on the
-/// number of remote messages (measured: 1.7 to 3 times the throughput, with no added latency). Peers are addressed by
-/// path without a uid and never watched: a watch can end in a quarantine that restarting the peer would not lift.
+/// number of remote messages (measured: 1.7 to 3 times the throughput); see also <see cref="FramePacing"/>. Peers are
+/// addressed by path without a uid and never watched: a watch can end in a quarantine that outlasts the peer's restart.
 /// </remarks>
 internal sealed class PeerActor : UntypedActor, IWithTimers
 {
@@ -44,18 +45,21 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
     private readonly ChunkAssembler<NodeId> _assembler = new(MaxTransferBytes, MaxReassemblyBytes, ChunkTimeout);
     private readonly RejectionLog _rejections;
     private readonly string _address;
-    private readonly Action _flush;
+    private readonly Flush _flush;
+    private readonly SendEntries<PeerState> _send;
+    private readonly Timer _timer;
     private byte[] _header;
     private ClusterIdentityChanged _identity =
         new(ClusterJoinActor.ProcessIdOf(Cluster.Get(Context.System).SelfUniqueAddress), "");
 
     private ulong _lastTransferId = NodeWiring.Entropy() >> 16;
-    private bool _isFlushScheduled;
+    private bool _isFlushScheduled, _isTimerRunning;
 
     public PeerActor(NodeWiring wiring)
     {
         var self = Self;
-        _flush = () => self.Tell(Flush.Instance, ActorRefs.NoSender);
+        (_flush, _send) = (new Flush(self), Send);
+        _timer = new Timer(_ => MachineActor.Post(self, WaitEnded.Instance));
         _wiring = wiring;
         _rejections = new RejectionLog(wiring, LogSource);
         _gate = wiring.Machines.CreateFenceGate();
@@ -89,6 +93,8 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
         if (_wiring.View is { } view) Self.Tell(view);
     }
 
+    protected override void PostStop() => _timer.Dispose();
+
     protected override void OnReceive(object message)
     {
         using var step = _wiring.Telemetry.Stages.Peers.Begin();
@@ -102,8 +108,11 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
                 break;
             case Flush:
                 _isFlushScheduled = false;
-                foreach (var peer in _peersToFlush) SendFrame(peer);
-                _peersToFlush.Clear();
+                SendFrames(includesWaiting: false);
+                break;
+            case WaitEnded:
+                _isTimerRunning = false;
+                SendFrames(includesWaiting: true);
                 break;
             case PeerFrame frame:
                 OnFrame(frame.Bytes.Span, isChunk: false);
@@ -172,24 +181,41 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
         var offset = peer.Outbox.Entries.Length;
         WireCodec.Write(peer.Outbox.Entries, message);
         peer.Outbox.Add(offset);
-        var isRequest = message.Describe().Has(MessageTraits.Request);
-        peer.HoldsRequests |= isRequest;
-        _wiring.Telemetry.Link.CountMessage(isRequest);
-        if (peer.Outbox.IsFull)
-        {
-            SendFrame(peer);
-            _peersToFlush.Remove(peer);
-        }
+        var descriptor = message.Describe();
+        peer.Pacing.OnQueued(descriptor.Traits);
+        _wiring.Telemetry.Link.CountMessage(descriptor.Has(MessageTraits.Request));
+        if (peer.Outbox.IsFull) SendFrame(peer);
+        else ScheduleFlush(peer);
+    }
 
-        if (_isFlushScheduled || _peersToFlush.Count == 0) return;
-        _isFlushScheduled = true;
-        Context.Dispatcher.Schedule(_flush);
+    private void ScheduleFlush(PeerState peer)
+    {
+        if (peer.Pacing.MayWait(_wiring.Clock.Now))
+        {
+            if (!_isTimerRunning) _isTimerRunning = _timer.Change(FramePacing.Window, Timeout.InfiniteTimeSpan);
+        }
+        else if (!_isFlushScheduled)
+        {
+            _isFlushScheduled = true;
+            Context.Dispatcher.Schedule(_flush);
+        }
+    }
+
+    private void SendFrames(bool includesWaiting)
+    {
+        for (var i = _peersToFlush.Count - 1; i >= 0; i--)
+        {
+            var peer = _peersToFlush[i];
+            if (includesWaiting || !peer.Pacing.MayWait(_wiring.Clock.Now)) SendFrame(peer);
+            else ScheduleFlush(peer);
+        }
     }
 
     private void SendFrame(PeerState peer)
     {
-        peer.Outbox.Flush((count, messages) => Send(peer, count, messages));
-        peer.HoldsRequests = false;
+        peer.Outbox.Flush(peer, _send);
+        peer.Pacing.OnSent(_wiring.Clock.Now);
+        _peersToFlush.Remove(peer);
     }
 
     // Delivery is best effort, so this always reports success.
@@ -205,16 +231,22 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
         }
 
         _writer.Raw(messages);
-        var body = _writer.WrittenMemory[_header.Length..];
+        var body = _writer.Written[_header.Length..];
         if (body.Length > MaxTransferBytes) _rejections.TooLarge(body.Length, MaxTransferBytes);
-        else
-        {
-            foreach (var chunk in Chunks.Split(++_lastTransferId, body, HeaderBytes))
-                Send(peer, new PeerChunk(Join(_header, chunk, out var parcel), parcel));
-        }
-
+        else SendChunks(peer, ++_lastTransferId, body);
         _writer.Clear();
         return true;
+    }
+
+    private void SendChunks(PeerState peer, ulong transfer, ReadOnlySpan<byte> body)
+    {
+        var header = new WireWriter();
+        for (var offset = 0; offset < body.Length; header.Clear())
+        {
+            header.Raw(_header);
+            var part = Chunks.Next(header, transfer, body, ref offset, HeaderBytes);
+            Send(peer, new PeerChunk(Join(header.Written, part, out var parcel), parcel));
+        }
     }
 
     private ReadOnlyMemory<byte> Join(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, out Parcel? parcel)
@@ -226,7 +258,7 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
     private void Send(PeerState peer, object frame)
     {
         ActorAt(peer.Address).Tell(frame, ActorRefs.NoSender);
-        _wiring.Telemetry.Link.CountFrame(peer.HoldsRequests);
+        _wiring.Telemetry.Link.CountFrame(peer.Pacing.HoldsRequests);
     }
 
     private void OnFrame(ReadOnlySpan<byte> bytes, bool isChunk)
@@ -238,7 +270,7 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
         {
             if (_assembler.Add(peer.Node, body, _wiring.Clock.Now, out var whole) is { } error)
                 _rejections.Rejected("a chunk", peer.Address, error.Message);
-            if (whole is null) return;
+            if (whole.IsEmpty) return;
             body = whole;
         }
 
@@ -246,6 +278,10 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
             _rejections.Rejected("a frame", peer.Address, reason);
         else if (from != peer.Node) _rejections.Rejected("a frame", peer.Address, $"it claims to be from {from}");
         else Deliver(peer, messages);
+
+        // The flush follows the delivery, so that the replies share the frame of any messages that have waited.
+        peer.Pacing.OnReceived();
+        if (peer.Outbox.Count > 0) ScheduleFlush(peer);
     }
 
     private void Deliver(PeerState peer, List<Message> messages)
@@ -437,9 +473,17 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
         ? _provider.ResolveActorRef(new RootActorPath(parsed) / "user" / DynamoRoot.Name / Name)
         : ActorRefs.Nobody;
 
-    private sealed class Flush : INoSerializationVerificationNeeded
+    // A message that sends itself when the dispatcher reaches it.
+    private sealed class Flush(IActorRef to) : IRunnable, INoSerializationVerificationNeeded
     {
-        public static readonly Flush Instance = new();
+        public void Run() => to.Tell(this, ActorRefs.NoSender);
+
+        public void Execute() => Run();
+    }
+
+    private sealed class WaitEnded : INoSerializationVerificationNeeded
+    {
+        public static readonly WaitEnded Instance = new();
     }
 
     private sealed class HelloTick : INoSerializationVerificationNeeded

@@ -175,7 +175,7 @@ internal sealed class RemoteClusterActor : UntypedActor, IWithTimers
     {
         if (node.Channel is null) Dial(node, now);
         if (node.Channel is null && !node.Outbox.IsFull && now < node.QueuedSince + ResponseTimeout) return;
-        node.Outbox.Flush((count, messages) => node.Channel is { } channel && Send(channel, count, messages));
+        node.Outbox.Flush(node.Channel, (to, count, messages) => to is not null && Send(to, count, messages));
         _nodesToFlush.Remove(node);
     }
 
@@ -223,7 +223,7 @@ internal sealed class RemoteClusterActor : UntypedActor, IWithTimers
         {
             if (_assembler.Add(connection, bytes, now, out var whole) is { } chunkError)
                 _rejections.Rejected("a chunk", $"{connection.RemoteEndPoint}", chunkError.Message);
-            if (whole is null) return;
+            if (whole.IsEmpty) return;
             bytes = whole;
         }
 

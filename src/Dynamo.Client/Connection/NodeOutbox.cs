@@ -36,7 +36,7 @@ internal sealed class NodeOutbox
     public IReadOnlyList<ulong> Flush(WireWriter writer)
     {
         if (IsEmpty) return [];
-        var sent = _requests.Flush((count, entries) => Send(writer, count, entries));
+        var sent = _requests.Flush(writer, Send);
         ulong[] unsent = [.. _correlations.Skip(sent)];
         _correlations.Clear();
         return unsent;

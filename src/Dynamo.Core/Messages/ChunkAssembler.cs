@@ -18,6 +18,7 @@ public sealed partial class ChunkAssembler<TSender>(int maxBytes, long maxTotalB
     where TSender : notnull
 {
     private readonly Dictionary<TSender, Transfer> _transfers = [];
+    private WireWriter? _spareBuffer;
 
     /// <summary>The number of bytes buffered for incomplete transfers.</summary>
     public long Bytes { get; private set; }
@@ -26,12 +27,12 @@ public sealed partial class ChunkAssembler<TSender>(int maxBytes, long maxTotalB
     /// <param name="sender">The sender.</param>
     /// <param name="chunk">A chunk from <see cref="Chunks.Split"/>.</param>
     /// <param name="now">The current time.</param>
-    /// <param name="whole">The reassembled bytes if this was the last chunk, otherwise null.</param>
+    /// <param name="whole">The transfer after its last chunk, otherwise empty. Valid until the next call.</param>
     /// <returns>Null, or the reason why the chunk was rejected and its transfer dropped.</returns>
-    internal DynamoError? Add(TSender sender, ReadOnlySpan<byte> chunk, Instant now, out byte[]? whole)
+    internal DynamoError? Add(TSender sender, ReadOnlySpan<byte> chunk, Instant now, out ReadOnlySpan<byte> whole)
     {
         Expire(now);
-        whole = null;
+        whole = default;
         var reader = new WireReader(chunk);
         var number = reader.Number();
         var total = reader.Count(maxBytes);
@@ -41,8 +42,8 @@ public sealed partial class ChunkAssembler<TSender>(int maxBytes, long maxTotalB
 
         // A first chunk aborts the sender's previous transfer.
         if (offset == 0) Drop(sender);
-        var transfer = _transfers.GetValueOrDefault(sender) ?? new Transfer(number, total);
-        if (transfer.Number != number || transfer.Total != total || transfer.Received != offset)
+        var transfer = _transfers.GetValueOrDefault(sender) ?? Begin(number, total);
+        if (transfer.Number != number || transfer.Total != total || transfer.Received.Length != offset)
             return Reject(sender, ErrorCode.FailedPrecondition, "A chunk is missing before this one.");
         if (bytes.IsEmpty || offset + bytes.Length > total)
             return Reject(sender, ErrorCode.Corrupt, "A chunk does not fit into its transfer.");
@@ -50,14 +51,15 @@ public sealed partial class ChunkAssembler<TSender>(int maxBytes, long maxTotalB
             return Reject(
                 sender, ErrorCode.LimitExceeded, $"More than {maxTotalBytes} bytes of unfinished transfers are waiting.");
 
-        transfer.Parts.Add(Copy.Of(bytes));
-        transfer.Received += bytes.Length;
+        transfer.Received.Raw(bytes);
         transfer.Deadline = now + patience;
         _transfers[sender] = transfer;
         Bytes += bytes.Length;
-        if (transfer.Received < total) return null;
-        whole = transfer.Assemble();
+        if (transfer.Received.Length < total) return null;
+        whole = transfer.Received.Written;
         Drop(sender);
+        // Clearing leaves the bytes as they are, and releases the buffer if it is large.
+        (_spareBuffer = transfer.Received).Clear();
         return null;
     }
 
@@ -69,6 +71,13 @@ public sealed partial class ChunkAssembler<TSender>(int maxBytes, long maxTotalB
             Drop(sender);
     }
 
+    private Transfer Begin(ulong number, int total)
+    {
+        var transfer = new Transfer(number, total, _spareBuffer ?? new WireWriter());
+        _spareBuffer = null;
+        return transfer;
+    }
+
     private DynamoError Reject(TSender sender, ErrorCode code, string message)
     {
         Drop(sender);
@@ -77,29 +86,12 @@ public sealed partial class ChunkAssembler<TSender>(int maxBytes, long maxTotalB
 
     private void Drop(TSender sender)
     {
-        if (_transfers.Remove(sender, out var transfer)) Bytes -= transfer.Received;
+        if (_transfers.Remove(sender, out var transfer)) Bytes -= transfer.Received.Length;
     }
 
-    private sealed class Transfer(ulong number, int total)
+    private sealed record Transfer(ulong Number, int Total, WireWriter Received)
     {
-        public ulong Number { get; } = number;
-        public int Total { get; } = total;
-        public int Received { get; set; }
         public Instant Deadline { get; set; }
-        public List<byte[]> Parts { get; } = [];
-
-        public byte[] Assemble()
-        {
-            var whole = GC.AllocateUninitializedArray<byte>(Total);
-            var at = 0;
-            foreach (var part in Parts)
-            {
-                part.CopyTo(whole, at);
-                at += part.Length;
-            }
-
-            return whole;
-        }
     }
 }
 
@@ -120,18 +112,23 @@ public static class Chunks
     public static IEnumerable<byte[]> Split(ulong transfer, ReadOnlyMemory<byte> whole, int room)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(room, MaxBytes / 2);
-        var step = MaxBytes - HeaderBytes - room;
-        for (var offset = 0; offset < whole.Length; offset += step)
+        var header = new WireWriter(HeaderBytes);
+        for (var offset = 0; offset < whole.Length; header.Clear())
         {
-            var part = whole.Slice(offset, Math.Min(step, whole.Length - offset));
-            var header = new WireWriter(HeaderBytes);
-            header.Number(transfer);
-            header.Count(whole.Length);
-            header.Count(offset);
-            var chunk = GC.AllocateUninitializedArray<byte>(header.Length + part.Length);
-            header.Written.CopyTo(chunk);
-            part.Span.CopyTo(chunk.AsSpan(header.Length));
-            yield return chunk;
+            var part = Next(header, transfer, whole.Span, ref offset, room);
+            yield return [.. header.Written, .. part];
         }
+    }
+
+    /// <summary>Writes the header of the chunk at an offset, advances the offset, and returns its payload.</summary>
+    internal static ReadOnlySpan<byte> Next(
+        WireWriter header, ulong transfer, ReadOnlySpan<byte> whole, scoped ref int offset, int room)
+    {
+        header.Number(transfer);
+        header.Count(whole.Length);
+        header.Count(offset);
+        var part = whole.Slice(offset, Math.Min(MaxBytes - HeaderBytes - room, whole.Length - offset));
+        offset += part.Length;
+        return part;
     }
 }

@@ -25,13 +25,13 @@ internal sealed class Outbox(int maxEntries)
 
     /// <summary>Sends and clears the batch, and returns the number of leading entries that were sent.</summary>
     /// <remarks>A large last entry is sent separately, so that it does not delay the entries before it.</remarks>
-    public int Flush(SendEntries send)
+    public int Flush<TReceiver>(TReceiver to, SendEntries<TReceiver> send)
     {
         if (Count == 0) return 0;
         var isLastLarge = IsFull && _lastOffset > 0 && Entries.Length - _lastOffset > FullBytes / 2;
         var (before, sent) = (isLastLarge ? Count - 1 : 0, 0);
-        if (!isLastLarge || send(before, Entries.Written[.._lastOffset]))
-            sent = send(Count - before, Entries.Written[(isLastLarge ? _lastOffset : 0)..]) ? Count : before;
+        if (!isLastLarge || send(to, before, Entries.Written[.._lastOffset]))
+            sent = send(to, Count - before, Entries.Written[(isLastLarge ? _lastOffset : 0)..]) ? Count : before;
         Entries.Clear();
         (Count, _lastOffset) = (0, 0);
         return sent;
@@ -39,4 +39,4 @@ internal sealed class Outbox(int maxEntries)
 }
 
 /// <summary>Sends a batch of entries and returns whether it was sent.</summary>
-internal delegate bool SendEntries(int count, ReadOnlySpan<byte> entries);
+internal delegate bool SendEntries<in TReceiver>(TReceiver to, int count, ReadOnlySpan<byte> entries);

@@ -96,9 +96,9 @@ internal static class MessageTable
         // Consistent buckets.
         Wire(100, ConsistentCall.Read, static m => new(m.Operation?.Level ?? 6, To.Consensus, Request)),
         Wire(101, ConsistentReply.Read, 6, To.Coordinator, Request),
-        Wire(102, PaxosPrepare.Read, 6, To.Consensus, Request),
-        Wire(103, PaxosAccept.Read, 6, To.Consensus, Request),
-        Wire(104, PaxosRead.Read, 6, To.Consensus, Request),
+        Wire(102, PaxosPrepare.Read, 6, To.Consensus, Request | VoterWrite),
+        Wire(103, PaxosAccept.Read, 6, To.Consensus, Request | VoterWrite),
+        Wire(104, PaxosRead.Read, 6, To.Consensus, Request | VoterRead),
         Wire(105, PaxosReply.Read, 6, To.Consensus, Request),
         Wire(106, TombstoneCheck.Read, 6, To.Consensus),
         Wire(107, TombstoneCheckReply.Read, 6, To.Consensus),
@@ -112,7 +112,7 @@ internal static class MessageTable
         Wire(115, VoterProbeReply.Read, 6, To.Consensus),
         Wire(116, GroupSurvey.Read, 6, To.Consensus),
         Wire(117, GroupSurveyReply.Read, static m => new(6, SurveyId.Is(m.Id) ? To.Coordinator : To.Consensus)),
-        Wire(118, BallotRequest.Read, BallotRequest.Level, To.Consensus, Request),
+        Wire(118, BallotRequest.Read, BallotRequest.Level, To.Consensus, Request | VoterWrite),
         Wire(119, TransactionHeartbeat.Read, TransactionHeartbeat.Level, To.Consensus, Request),
         Wire(120, DurabilityQuery.Read, 6, To.Membership),
         Wire(121, DurabilityReply.Read, 6, To.Membership),
@@ -153,7 +153,7 @@ internal static class MessageTable
         Wire(216, FallbackSizes.Read, FitnessNotice.Level, To.Membership),
 
         // Range reads, copies, bulk writes, change logs and encryption.
-        Wire(220, RangeCheck.Read, 7, To.Consensus, Request),
+        Wire(220, RangeCheck.Read, 7, To.Consensus, Request | VoterRead),
         Wire(221, RangeCheckReply.Read, 7, To.Consensus, Request),
         Wire(230, CopyGet.Read, static m => new(CopyGet.Level, To.Replica, None, m.Partition)),
         Wire(231, CopyGetReply.Read, CopyGet.Level, To.Sync),
@@ -274,4 +274,10 @@ internal enum MessageTraits : byte
 
     /// <summary>It is accepted from a node of the linked cluster.</summary>
     CrossesLinks = 2,
+
+    /// <summary>A voter replies after a read. See <see cref="FramePacing"/>.</summary>
+    VoterRead = 4,
+
+    /// <summary>A voter replies after a write, which usually includes a sync.</summary>
+    VoterWrite = 8,
 }

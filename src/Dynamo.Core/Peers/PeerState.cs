@@ -40,8 +40,8 @@ internal sealed class PeerState(NodeId node, TimeSpan silenceTimeout, TimeSpan o
     /// <summary>Messages for the next frame.</summary>
     public Outbox Outbox { get; } = new(WireCodec.MaxMessages);
 
-    /// <summary>Whether any queued message serves a client request.</summary>
-    public bool HoldsRequests { get; set; }
+    /// <summary>Decides when the next frame is sent.</summary>
+    public FramePacing Pacing { get; } = new();
 
     /// <summary>Whether a message from it has been accepted, so that its address is first-hand.</summary>
     public bool IsIdentified => Holder.Incarnation != 0;

@@ -14,8 +14,6 @@ namespace Dynamo.Client;
 /// </remarks>
 internal sealed class ClientConnection : MinimalActorRef, INodeChannel, IDisposable
 {
-    // The frame's length prefix, the kind, and the chunk's three numbers.
-    private const int MaxChunkHeaderBytes = 30;
     private static long s_lastId;
     private readonly Stream _stream;
     private readonly ExtendedActorSystem _system;
@@ -77,22 +75,17 @@ internal sealed class ClientConnection : MinimalActorRef, INodeChannel, IDisposa
     }
 
     /// <summary>Sends a large batch as low-priority <see cref="ClientChunk"/> messages.</summary>
-    /// <remarks>It writes the format of <see cref="Chunks.Split"/>, without allocating an array per chunk.</remarks>
     /// <param name="transfer">A number that is unique among the sender's transfers.</param>
     /// <param name="batch">The encoded requests or outcomes.</param>
     /// <returns>False if the connection is closed.</returns>
     public bool TrySendInChunks(ulong transfer, ReadOnlySpan<byte> batch)
     {
-        var header = new WireWriter(MaxChunkHeaderBytes);
+        var header = new WireWriter();
         for (var offset = 0; offset < batch.Length;)
         {
             header.Clear();
             header.Byte((byte)ClientSerializer.Chunk[0]);
-            header.Number(transfer);
-            header.Count(batch.Length);
-            header.Count(offset);
-            var part = batch.Slice(offset, Math.Min(Chunks.MaxBytes - MaxChunkHeaderBytes, batch.Length - offset));
-            offset += part.Length;
+            var part = Chunks.Next(header, transfer, batch, ref offset, room: 0);
             if (_sender.WriteLowPriority(header.Written, part, hasMore: offset < batch.Length)) continue;
             Dispose();
             return false;

@@ -78,6 +78,13 @@ public sealed class MessageTableTests
         + "VectorsGet VectorsReply VersionAgeGet VersionAgeReply VersionAsk VersionReply",
         NamesWith(MessageTraits.Request));
 
+    [Fact]
+    public void Only_requests_that_a_voter_answers_on_its_own_are_paced()
+    {
+        Assert.Equal("PaxosRead RangeCheck", NamesWith(MessageTraits.VoterRead));
+        Assert.Equal("BallotRequest PaxosAccept PaxosPrepare", NamesWith(MessageTraits.VoterWrite));
+    }
+
     [Theory]
     [InlineData(0, MessageRoom.Coordinator, true)]
     [InlineData(RequestId.SyncBit, MessageRoom.Sync, false)]
