@@ -1,4 +1,6 @@
 using Dynamo.Client;
+using Dynamo.Core;
+using Dynamo.Testing;
 using Google.Protobuf;
 
 namespace Dynamo.Actors.Tests;
@@ -35,6 +37,14 @@ public sealed class ParcelTests
     }
 
     [Fact]
+    public void No_damaged_frame_causes_an_exception_or_a_misplaced_body()
+    {
+        var run = new FuzzRun(new EnvelopeTarget(), 7);
+        run.Run(20_000);
+        Assert.Equal("", run.Failure);
+    }
+
+    [Fact]
     public void A_token_yields_its_parcel_once_and_a_released_parcel_is_unusable()
     {
         var parcel = new Parcel([1], [2]);
@@ -56,7 +66,7 @@ public sealed class ParcelTests
     [InlineData($"transport-class = \"{ClientProtocol.AkkaTransport}\"", false)]
     public void Only_the_socket_transport_without_adapters_is_given_parcels(string setting, bool expected)
     {
-        var node = new AkkaSettings { Self = new Core.NodeId("node1"), Host = "127.0.0.1", Port = 0 }.ToConfig();
+        var node = new AkkaSettings { Self = new NodeId("node1"), Host = "127.0.0.1", Port = 0 }.ToConfig();
         var config = Akka.Configuration.ConfigurationFactory.ParseString($$"""
             akka.remote.enabled-transports = [akka.remote.dot-netty.tcp]
             akka.remote.dot-netty.tcp { maximum-frame-size = 128000b }
@@ -82,5 +92,24 @@ public sealed class ParcelTests
         }
 
         return bytes.ToArray();
+    }
+
+    private sealed class EnvelopeTarget : FuzzTarget
+    {
+        public override string Name => "envelope";
+
+        public override IReadOnlyList<string> Expected => ["valid: read", "mutated: read", "mutated: refused"];
+
+        public override byte[] Make(Prng random, out string kind) => Damage(
+            random, Frame(new byte[random.Below(300)], OwnSerializer), Frame([1], OtherSerializer), out kind);
+
+        public override string Try(ReadOnlyMemory<byte> input)
+        {
+            if (!ParcelEnvelope.TryRead(input.Span, out var envelope)) return "refused";
+            var body = new byte[200];
+            Assert.True(ParcelEnvelope.TryRead(envelope.With(body).ToArray(), out var replaced));
+            Assert.Equal(body, replaced.Body);
+            return "read";
+        }
     }
 }
