@@ -130,6 +130,7 @@ internal sealed partial class Simulator
         };
         if ((Environment.Troubles & Trouble.Disk) != 0)
             node.Disk.ReadFails = () => node.DiskFailsUntil > Now && node.Machine is not null && _diskRandom.Chance(0.1);
+        node.Disk.CachesRows = () => node.Index % 3 != 0 && node.DiskFailsUntil <= Now;
         _nodes.Add(node);
         _indexByName.Add(name.Name, node.Index);
         return node;

@@ -227,14 +227,7 @@ internal sealed class ConsensusMachine : INodeMachine
     public void OnWritten(WriteId id, WriteResult result, Instant now, Effects effects)
     {
         BeginStep(now, effects);
-        if (_node.Guard?.OnWritten(id, result) == true || !_node.TryComplete(id, result, out var onDurable)) return;
-        if (result.Ok)
-        {
-            _node.Changes.OnWritten(id, effects);
-            onDurable?.Invoke();
-            return;
-        }
-
+        if (_node.Guard?.OnWritten(id, result) == true || _node.Complete(id, result)) return;
         effects.Observe(new Observation.StoreFailed(result.Error!));
         Reload();
     }

@@ -40,6 +40,9 @@ internal sealed class ConsensusNode
 
     public INodeStore Store { get; }
 
+    /// <summary>The store's row cache, which may be empty.</summary>
+    public CachedRows CachedRows => field ??= new CachedRows(Store as IRowCache);
+
     public NodeSettings Settings { get; }
 
     /// <summary>A random, nonzero id of this process; see <see cref="WriteTicket"/>.</summary>
@@ -173,7 +176,14 @@ internal sealed class ConsensusNode
     }
 
     /// <summary>Writes changes, and runs an action once they and all earlier ones are durable.</summary>
-    public void Write(IReadOnlyList<StoreChange> changes, Action? onDurable = null)
+    public void Write(IReadOnlyList<StoreChange> changes, Action? onDurable = null) =>
+        Write(changes, onDurable, vote: default);
+
+    /// <summary>Writes a vote, and sends it once it is durable.</summary>
+    public void WriteVote(StoreChange change, NodeId to, PaxosReply reply) =>
+        Write([change], onDurable: null, new PendingVote(to, reply, Now));
+
+    private void Write(IReadOnlyList<StoreChange> changes, Action? onDurable, PendingVote vote)
     {
         // The erasure waits for a write, so that a node with a full disk can still start and serve reads.
         if (Erasure.Count > 0 && changes.Count > 0)
@@ -183,7 +193,7 @@ internal sealed class ConsensusNode
         }
 
         var id = new WriteId(++_lastWriteId);
-        _pendingWrites.Add(id, new PendingWrite(changes, onDurable, Scope));
+        _pendingWrites.Add(id, new PendingWrite(changes, onDurable, vote, Scope));
         Effects.Write(id, changes);
     }
 
@@ -200,14 +210,20 @@ internal sealed class ConsensusNode
     /// <summary>Notes a key whose value the next write changes, to report it to watchers once it is durable.</summary>
     public void ReportToWatchers(Key key) => Changes.Note(key, new WriteId(_lastWriteId + 1));
 
-    /// <summary>Ends a write. Returns false if it was started before the last failure.</summary>
-    public bool TryComplete(WriteId id, WriteResult result, out Action? onDurable)
+    /// <summary>Ends a write. Returns false if it has failed, unless it was started before the last failure.</summary>
+    public bool Complete(WriteId id, WriteResult result)
     {
-        var isPending = _pendingWrites.Remove(id, out var write);
-        onDurable = write.OnDurable;
-        if (isPending && result.Ok) Vectors.OnDurable(write.Changes);
+        if (!_pendingWrites.Remove(id, out var write)) return true;
+        if (result.Ok) Vectors.OnDurable(write.Changes);
         Scope = write.Scope;
-        return isPending;
+        if (!result.Ok) return false;
+        Changes.OnWritten(id, Effects);
+        write.OnDurable?.Invoke();
+        if (write.Vote is not (var to, { } reply, var queuedAt)) return true;
+        Budget.OnVote(Now - queuedAt);
+        Effects.Observe(Observation.ReplicaWritten.Instance);
+        Send(to, reply);
+        return true;
     }
 
     /// <summary>Notes a request to which a healthy peer responds without waiting for its disk.</summary>
@@ -275,5 +291,8 @@ internal sealed class ConsensusNode
         return farthest;
     }
 
-    private readonly record struct PendingWrite(IReadOnlyList<StoreChange> Changes, Action? OnDurable, StepScope Scope);
+    private readonly record struct PendingWrite(
+        IReadOnlyList<StoreChange> Changes, Action? OnDurable, PendingVote Vote, StepScope Scope);
+
+    private readonly record struct PendingVote(NodeId To, PaxosReply? Reply, Instant QueuedAt);
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 
 namespace Dynamo.Core;
 
@@ -18,7 +19,7 @@ public static partial class RecordCodec
 {
     // Takes the place of the range count, like the marker of an intent. Requires protocol level 8.
     private const int ChangesMarker = 0x3FFD;
-    private const int MaxChanges = 4096, MaxChangesBytes = 2 * MaxBodyBytes;
+    private const int MaxChanges = 4096, MaxChangesBytes = 2 * MaxBodyBytes, MinChangeBytes = 14;
     private const byte NoImage = 0, InlineImage = 1, ImpliedImage = 2;
     private const byte ExpiryFlag = 1, TransactionFlag = 2, StubFlag = 4;
 
@@ -67,25 +68,41 @@ public static partial class RecordCodec
     internal static ImmutableArray<CapturedChange> ReadChanges(
         ref WireReader from, ReadOnlyMemory<byte> source, Value? current)
     {
-        var changes = ImmutableArray.CreateBuilder<CapturedChange>(1);
+        var count = from.Count(MaxChanges);
+        if (!from.HasRoomFor(count, MinChangeBytes)) return [];
+        var changes = new CapturedChange[count];
         Value? previous = null;
-        for (var left = from.Count(MaxChanges); left > 0 && !from.Failed; left--)
+        for (var i = 0; i < count; i++)
         {
             var (log, version, time, flags) = (ReadLog(ref from), from.Signed(), from.Signed(), from.Byte());
             if (flags > StubFlag) from.Fail("A change has unknown flags.");
             var spilledThrough = flags == StubFlag ? from.Signed() : 0;
             var attempt = (flags & TransactionFlag) != 0 ? from.Fixed64() : 0;
             var (old, next) = (ReadImage(ref from, source, previous), ReadImage(ref from, source, current));
-            changes.Add(new(log, version, time, old, next)
+            changes[i] = new(log, version, time, old, next)
             {
                 Attempt = attempt,
                 IsExpiry = (flags & ExpiryFlag) != 0,
                 SpilledThrough = spilledThrough,
-            });
+            };
             previous = next ?? previous;
         }
 
-        return changes.DrainToImmutable();
+        return ImmutableCollectionsMarshal.AsImmutableArray(changes);
+    }
+
+    /// <summary>Returns an encoded record without its changes, or nothing if it has an intent or one stays.</summary>
+    /// <param name="record">A valid record.</param>
+    /// <param name="log">The log whose changes to remove.</param>
+    /// <param name="version">The last version to remove.</param>
+    internal static ReadOnlySpan<byte> WithoutChanges(ReadOnlySpan<byte> record, LogId log, long version)
+    {
+        if (HasIntent(record)) return [];
+        var from = new WireReader(record);
+        var changes = new WireReader(SkipPending(ref from));
+        for (var left = changes.Count(MaxChanges); left > 0; left--)
+            if (SkipChange(ref changes, out var lastVersion) != log || lastVersion > version) return [];
+        return from.Rest;
     }
 
     internal static void Write(WireWriter to, LogId log)
@@ -178,19 +195,26 @@ public static partial class RecordCodec
         from = new WireReader(SkipPending(ref from));
         for (var left = from.Count(MaxChanges); left > 0 && !from.Failed; left--)
         {
-            var log = ReadLog(ref from);
+            var log = SkipChange(ref from, out _);
             if (log != previous) log.AddTerm(logs);
             previous = log;
-            from.Number();
-            from.Number();
-            var flags = from.Byte();
-            if (flags == StubFlag) from.Number();
-            if ((flags & TransactionFlag) != 0) from.Fixed64();
-            for (var image = 0; image < 2; image++)
-                if (from.Byte() == InlineImage) from.Bytes(MaxBodyBytes);
         }
 
         return logs;
+    }
+
+    // Returns the change's log.
+    private static LogId SkipChange(ref WireReader from, out long lastVersion)
+    {
+        var log = ReadLog(ref from);
+        lastVersion = from.Signed();
+        from.Number();
+        var flags = from.Byte();
+        if (flags == StubFlag) lastVersion = Math.Max(lastVersion, from.Signed());
+        if ((flags & TransactionFlag) != 0) from.Fixed64();
+        for (var image = 0; image < 2; image++)
+            if (from.Byte() == InlineImage) from.Bytes(MaxBodyBytes);
+        return log;
     }
 
     private static void WriteImage(WireWriter to, Value? image, Value? implied)

@@ -93,7 +93,8 @@ public static partial class RecordCodec
     public static VersionVector ReadVector(ref WireReader from)
     {
         var nodes = default(NodeTable);
-        return ReadVector(ref from, ref nodes);
+        var buffer = default(RangeBuffer);
+        return VersionVector.OfSorted(ReadSortedRanges(ref from, ref nodes, ref buffer));
     }
 
     /// <summary>Reads a record, and fails the reader if it is invalid.</summary>
@@ -101,7 +102,9 @@ public static partial class RecordCodec
     {
         var rest = from.Rest;
         Skip(ref from);
-        if (from.Failed) return Record.Empty;
+
+        // Most votes carry the empty record: no ranges and no siblings.
+        if (from.Failed || rest is [0, 0, ..]) return Record.Empty;
         var bytes = Copy.Of(rest[..^from.Remaining]);
         if (TryRead(bytes, out var record, out var error)) return record;
         from.Fail(error);
@@ -172,32 +175,33 @@ public static partial class RecordCodec
     {
         if (IsRowSet(bytes)) return TryReadRows(bytes, out record, out error);
         var reader = new WireReader(bytes);
-        record = Record.Empty;
-        Read(ref reader, bytes, out var clock, out var siblings, out var intent, out var changes);
+        var isCovered = Read(ref reader, bytes, out var clock, out var siblings, out var intent, out var changes);
         reader.End();
         if ((intent is not null || !changes.IsEmpty) && siblings.Length != 1)
             reader.Fail("A record with an intent or pending changes must have exactly one version.");
+        if (!isCovered) reader.Fail("A record's siblings are out of order or not covered by its clock.");
         error = reader.Error ?? "";
-        if (reader.Failed) return false;
-        if (Record.TryCreate(clock, siblings, bytes, out record))
-        {
-            record = record.With(intent, changes, bytes);
-            return true;
-        }
-
-        error = "A record's siblings are out of order or not covered by its clock.";
-        record = Record.Empty;
-        return false;
+        record = reader.Failed ? Record.Empty : Record.OfParts(bytes, clock, siblings, intent, changes);
+        return !reader.Failed;
     }
 
-    /// <summary>Decodes the clock and siblings of an encoding that is known to be valid.</summary>
+    /// <summary>Decodes an encoding that is known to be valid. The clock of a consistent row stays null.</summary>
     internal static void ReadParts(
-        byte[] bytes, out VersionVector clock, out ImmutableArray<Sibling> siblings, out Intent? intent,
+        byte[] bytes, out VersionVector? clock, out ImmutableArray<Sibling> siblings, out Intent? intent,
         out ImmutableArray<CapturedChange> changes)
     {
         var reader = new WireReader(bytes);
         Read(ref reader, bytes, out clock, out siblings, out intent, out changes);
         if (reader.Failed) throw new UnreachableException($"A validated record cannot be decoded: {reader.Error}");
+    }
+
+    /// <summary>Decodes the clock of a valid encoded record.</summary>
+    internal static VersionVector ClockOf(ReadOnlySpan<byte> record)
+    {
+        var from = new WireReader(record);
+        SkipIntent(ref from);
+        SkipPending(ref from);
+        return ReadVector(ref from);
     }
 
     /// <summary>Returns whether a valid encoded record has an empty clock.</summary>
@@ -213,16 +217,20 @@ public static partial class RecordCodec
         return (from.Fixed64(), from.Number());
     }
 
-    private static void Read(
-        ref WireReader from, byte[] source, out VersionVector clock, out ImmutableArray<Sibling> siblings,
+    // Returns whether the siblings are sorted and covered by the clock.
+    private static bool Read(
+        ref WireReader from, byte[] source, out VersionVector? clock, out ImmutableArray<Sibling> siblings,
         out Intent? intent, out ImmutableArray<CapturedChange> changes)
     {
         intent = ReadIntent(ref from, source);
         var pending = SkipPending(ref from, source);
         var nodes = default(NodeTable);
-        clock = ReadVector(ref from, ref nodes);
+        var buffer = default(RangeBuffer);
+        var ranges = ReadSortedRanges(ref from, ref nodes, ref buffer);
         siblings = ReadSiblings(ref from, ref nodes, source);
         changes = pending.IsEmpty ? [] : ReadPending(ref from, pending, CurrentImage(siblings));
+        clock = siblings is [{ Dot.Replica.Generation: 0 }] ? null : VersionVector.OfSorted(ranges);
+        return Record.AreValid(ranges, siblings);
     }
 
     // Skips a record, validating only its lengths and counts.
@@ -309,11 +317,13 @@ public static partial class RecordCodec
         }
     }
 
-    private static VersionVector ReadVector(ref WireReader from, ref NodeTable nodes)
+    // The result is in the buffer if it fits.
+    private static ReadOnlySpan<DotRange> ReadSortedRanges(
+        scoped ref WireReader from, scoped ref NodeTable nodes, ref RangeBuffer buffer)
     {
         var count = from.Count(MaxRanges);
-        if (count == 0 || !from.HasRoomFor(count, MinRangeBytes)) return VersionVector.Empty;
-        var ranges = new DotRange[count];
+        if (!from.HasRoomFor(count, MinRangeBytes)) return [];
+        Span<DotRange> ranges = count <= RangeBuffer.Length ? buffer[..count] : new DotRange[count];
         for (var i = 0; i < count; i++)
         {
             var replica = new ReplicaId(nodes.Read(ref from), from.Fixed64());
@@ -321,10 +331,9 @@ public static partial class RecordCodec
             ranges[i] = new DotRange(replica, first, unchecked(first + from.Number()));
         }
 
-        if (from.Failed) return VersionVector.Empty;
-        if (VersionVector.TryFromSorted(ranges, out var vector)) return vector;
-        from.Fail("A version vector's ranges are out of order or overlap.");
-        return VersionVector.Empty;
+        if (!from.Failed && !VersionVector.AreSorted(ranges))
+            from.Fail("A version vector's ranges are out of order or overlap.");
+        return from.Failed ? [] : ranges;
     }
 
     private static void Write(WireWriter to, ImmutableArray<Sibling> siblings, ref NodeTable nodes, bool omitExpiry = false)

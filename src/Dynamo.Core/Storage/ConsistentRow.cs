@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Runtime.InteropServices;
 
 namespace Dynamo.Core;
 
@@ -80,14 +79,14 @@ internal readonly record struct ConsistentRow(Ballot Promised, Ballot Accepted, 
     /// <param name="writer">The voter that proposes a client's write, or null for any other change.</param>
     public static Record Successor(Record previous, Sibling sibling, ImmutableArray<Voter> voters, Voter? writer)
     {
-        var lastWrites = new List<DotRange>(voters.Length);
+        var (lastWrites, count) = (default(RangeBuffer), 0);
         foreach (var voter in voters)
         {
             var version = voter == writer ? sibling.Dot.Counter : previous.Clock.LastOf(voter.Replica);
-            if (version != 0) lastWrites.Add(DotRange.Of(new Dot(voter.Replica, version)));
+            if (version != 0) lastWrites[count++] = DotRange.Of(new Dot(voter.Replica, version));
         }
 
-        return RecordOf(sibling, CollectionsMarshal.AsSpan(lastWrites));
+        return RecordOf(sibling, lastWrites[..count]);
     }
 
     public static Record RecordOf(Sibling sibling, params ReadOnlySpan<DotRange> lastWrites)

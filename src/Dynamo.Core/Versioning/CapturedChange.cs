@@ -54,7 +54,8 @@ internal sealed record Capture(LogId Log)
     /// <summary>A description of the write, which is logged as the new image instead of any values, or null.</summary>
     public Value? Note { get; init; }
 
-    public long Bytes => Steps.Sum(static step => (long)(step?.Body.Length ?? 0)) + (Note?.Body.Length ?? 0);
+    public long Bytes =>
+        Steps.Aggregate((long)(Note?.Body.Length ?? 0), static (sum, step) => sum + (step?.Body.Length ?? 0));
 
     public bool Equals(Capture? other) => other is not null && (Log, IsExpiry) == (other.Log, other.IsExpiry)
         && LeavesStub == other.LeavesStub && Equals(Note, other.Note) && Steps.SequenceEqual(other.Steps);

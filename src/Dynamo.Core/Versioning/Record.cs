@@ -14,10 +14,11 @@ namespace Dynamo.Core;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Record : IEquatable<Record>
 {
-    // Null until the bytes are parsed. A race is harmless, since all threads compute the same result. The clock is
-    // published last, so a thread that sees it also sees the siblings.
+    // Null until the bytes are parsed. A race is harmless, since all threads compute the same result. The siblings are
+    // published last, so a thread that sees them also sees the intent and the changes. The clock of a consistent row
+    // is parsed only on its own demand, because few but its proposer need it.
     private VersionVector? _clock;
-    private ImmutableArray<Sibling> _siblings;
+    private Sibling[]? _siblings;
     private Intent? _intent;
     private ImmutableArray<CapturedChange> _changes = [];
     private byte[]? _bytes;
@@ -25,7 +26,7 @@ public sealed class Record : IEquatable<Record>
     private Record(VersionVector? clock, ImmutableArray<Sibling> siblings, byte[]? bytes = null)
     {
         _clock = clock;
-        _siblings = siblings;
+        _siblings = ImmutableCollectionsMarshal.AsArray(siblings);
         _bytes = bytes;
     }
 
@@ -33,43 +34,22 @@ public sealed class Record : IEquatable<Record>
     public static readonly Record Empty = new(VersionVector.Empty, []);
 
     /// <summary>Every dot this record has seen, superseded ones included.</summary>
-    public VersionVector Clock => Volatile.Read(ref _clock) ?? ReadBytes();
+    public VersionVector Clock => Volatile.Read(ref _clock) ?? ReadClock();
 
     /// <summary>The versions that have not been superseded, including tombstones, sorted by dot.</summary>
-    public ImmutableArray<Sibling> Siblings
-    {
-        get
-        {
-            if (Volatile.Read(ref _clock) is null) ReadBytes();
-            return _siblings;
-        }
-    }
+    public ImmutableArray<Sibling> Siblings => ImmutableCollectionsMarshal.AsImmutableArray(Parsed()._siblings);
 
     /// <summary>The lock of a transaction on a consistent key, or null. It is no version, so merges ignore it.</summary>
-    internal Intent? Intent
-    {
-        get
-        {
-            if (Volatile.Read(ref _clock) is null) ReadBytes();
-            return _intent;
-        }
-    }
+    internal Intent? Intent => Parsed()._intent;
 
     /// <summary>The changes of a consistent key that may not be in their logs yet, oldest first.</summary>
-    internal ImmutableArray<CapturedChange> Changes
-    {
-        get
-        {
-            if (Volatile.Read(ref _clock) is null) ReadBytes();
-            return _changes;
-        }
-    }
+    internal ImmutableArray<CapturedChange> Changes => Parsed()._changes;
 
     /// <summary>Whether the record has no history.</summary>
     public bool IsEmpty => Volatile.Read(ref _clock) is not { } clock ? RecordCodec.IsEmptyRecord(_bytes) : clock.IsEmpty && Rows is null;
 
     /// <summary>The numbers of the only sibling's dot, or null for any other count. It parses no record.</summary>
-    internal (ulong Generation, ulong Counter)? OnlyDot => Volatile.Read(ref _clock) is null
+    internal (ulong Generation, ulong Counter)? OnlyDot => Volatile.Read(ref _siblings) is null
         ? RecordCodec.OnlyDotOf(_bytes)
         : _siblings is [{ Dot: var dot }] ? (dot.Replica.Generation, dot.Counter) : null;
 
@@ -114,27 +94,31 @@ public sealed class Record : IEquatable<Record>
     internal Record VersionsOnly() => With(intent: null, changes: []);
 
     /// <summary>Returns the same versions with another intent and other pending changes.</summary>
-    /// <param name="intent">The intent, or null.</param>
-    /// <param name="changes">The changes.</param>
-    /// <param name="bytes">The encoding of the result, if it is known.</param>
-    internal Record With(Intent? intent, ImmutableArray<CapturedChange> changes, byte[]? bytes = null) =>
+    internal Record With(Intent? intent, ImmutableArray<CapturedChange> changes) =>
         ReferenceEquals(intent, Intent) && (changes == Changes || (changes.IsEmpty && Changes.IsEmpty)) ? this
-            : new Record(Clock, Siblings, bytes) { _intent = intent, _changes = changes };
+            : new Record(Clock, Siblings) { _intent = intent, _changes = changes };
 
     /// <summary>Wraps a trusted encoding, which is parsed on first use.</summary>
     internal static Record OfBytes(byte[] bytes) => new(null, default, bytes);
 
-    /// <summary>Attempts to create a record. The siblings must be sorted by dot and covered by the clock.</summary>
-    public static bool TryCreate(VersionVector clock, ImmutableArray<Sibling> siblings, out Record record) =>
-        TryCreate(clock, siblings, null, out record);
+    /// <summary>Wraps a valid encoding and its parts. A null clock is parsed on first use.</summary>
+    internal static Record OfParts(
+        byte[] bytes, VersionVector? clock, ImmutableArray<Sibling> siblings, Intent? intent,
+        ImmutableArray<CapturedChange> changes) => new(clock, siblings, bytes) { _intent = intent, _changes = changes };
 
-    /// <summary>Attempts to create a record that keeps the bytes from which it was decoded.</summary>
-    internal static bool TryCreate(VersionVector clock, ImmutableArray<Sibling> siblings, byte[]? bytes, out Record record)
+    /// <summary>Attempts to create a record. The siblings must be sorted by dot and covered by the clock.</summary>
+    public static bool TryCreate(VersionVector clock, ImmutableArray<Sibling> siblings, out Record record)
     {
-        record = new Record(clock, siblings, bytes);
+        record = new Record(clock, siblings);
+        return AreValid(clock.Ranges, siblings);
+    }
+
+    /// <summary>Returns whether siblings are sorted by dot and covered by the ranges of a clock.</summary>
+    internal static bool AreValid(ReadOnlySpan<DotRange> clock, ImmutableArray<Sibling> siblings)
+    {
         for (var i = 0; i < siblings.Length; i++)
         {
-            if (!clock.Covers(siblings[i].Dot)) return false;
+            if (!VersionVector.Covers(clock, siblings[i].Dot)) return false;
             if (i > 0 && siblings[i - 1].Dot.CompareTo(siblings[i].Dot) >= 0) return false;
         }
 
@@ -310,12 +294,20 @@ public sealed class Record : IEquatable<Record>
     // A fast path only: records with different bytes may still be equal.
     private bool HasSameBytes(Record other) => Bytes is { } mine && other.Bytes is { } theirs && mine.AsSpan().SequenceEqual(theirs);
 
-    private VersionVector ReadBytes()
+    private Record Parsed()
     {
+        if (Volatile.Read(ref _siblings) is not null) return this;
         RecordCodec.ReadParts(Bytes!, out var clock, out var siblings, out var intent, out var changes);
-        _siblings = siblings;
         _intent = intent;
         _changes = changes;
+        if (clock is not null) Volatile.Write(ref _clock, clock);
+        Volatile.Write(ref _siblings, ImmutableCollectionsMarshal.AsArray(siblings));
+        return this;
+    }
+
+    private VersionVector ReadClock()
+    {
+        var clock = Volatile.Read(ref Parsed()._clock) ?? RecordCodec.ClockOf(Bytes);
         Volatile.Write(ref _clock, clock);
         return clock;
     }

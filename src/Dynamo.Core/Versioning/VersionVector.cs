@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
 
@@ -47,6 +48,16 @@ public sealed class VersionVector : IEquatable<VersionVector>
     public static bool TryFromSorted(DotRange[] ranges, out VersionVector vector)
     {
         vector = ranges.Length == 0 ? Empty : new VersionVector(ranges);
+        return AreSorted(ranges);
+    }
+
+    /// <summary>Copies ranges that are known to be sorted, disjoint and not adjacent.</summary>
+    internal static VersionVector OfSorted(ReadOnlySpan<DotRange> ranges) =>
+        ranges.IsEmpty ? Empty : new VersionVector(ranges.ToArray());
+
+    /// <summary>Returns whether ranges are valid, sorted, disjoint and not adjacent.</summary>
+    internal static bool AreSorted(ReadOnlySpan<DotRange> ranges)
+    {
         for (var i = 0; i < ranges.Length; i++)
         {
             if (ranges[i].First == 0 || ranges[i].Last < ranges[i].First) return false;
@@ -59,9 +70,11 @@ public sealed class VersionVector : IEquatable<VersionVector>
     }
 
     /// <summary>Returns whether the vector contains <paramref name="dot"/>.</summary>
-    public bool Covers(Dot dot)
+    public bool Covers(Dot dot) => Covers(_ranges, dot);
+
+    internal static bool Covers(ReadOnlySpan<DotRange> ranges, Dot dot)
     {
-        foreach (ref readonly var range in _ranges.AsSpan())
+        foreach (ref readonly var range in ranges)
             if (dot.Counter >= range.First && dot.Counter <= range.Last && range.Replica == dot.Replica) return true;
         return false;
     }
@@ -176,6 +189,14 @@ public sealed class VersionVector : IEquatable<VersionVector>
 
         return last + 1 == sorted.Length ? sorted : MemoryMarshal.CreateSpan(ref sorted[0], last + 1).ToArray();
     }
+}
+
+/// <summary>Stack space for the ranges of a typical clock, or for one range per voter of any group.</summary>
+[InlineArray(Length)]
+internal struct RangeBuffer
+{
+    public const int Length = 8;
+    private DotRange _element;
 }
 
 /// <summary>The unique identity of a write: the replica that issued it and that replica's counter.</summary>

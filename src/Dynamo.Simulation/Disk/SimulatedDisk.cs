@@ -14,7 +14,7 @@ namespace Dynamo.Simulation;
 /// The changes of one write are applied atomically, in order. A failed sync fails all its writes, and all that were
 /// enqueued before the failure was known, because they may depend on reads of the lost changes.
 /// </remarks>
-internal sealed partial class SimulatedDisk : INodeStore, IRowRebuilder
+internal sealed partial class SimulatedDisk : INodeStore, IRowRebuilder, IRowCache
 {
     // In bytes. Longer values are stored separately from their keys.
     private const int MaxInlineBytes = 500;
@@ -67,6 +67,9 @@ internal sealed partial class SimulatedDisk : INodeStore, IRowRebuilder
 
     /// <summary>Called before each read to decide whether it fails; null if reads never fail.</summary>
     public Func<bool>? ReadFails { get; set; }
+
+    /// <summary>Called to decide whether the durable rows count as cached; null if they never do.</summary>
+    public Func<bool>? CachesRows { get; set; }
 
     /// <summary>The first lease taken for each partition, which mutants reuse.</summary>
     public SortedDictionary<PartitionId, GenerationLease> FirstLeases { get; } = [];
@@ -135,6 +138,14 @@ internal sealed partial class SimulatedDisk : INodeStore, IRowRebuilder
         if (ReadFails?.Invoke() == true) return new StoreRead(StoreReadStatus.Failed, Error: "The disk could not be read.");
         var read = ReadWithoutFaults(partition, key);
         return _mutant is null ? read : _mutant.OnRead(this, partition, key, read);
+    }
+
+    public (ulong, ulong)? TryCopy(PartitionId partition, Key key, WireWriter to)
+    {
+        if (_mutant is not null || CachesRows?.Invoke() != true
+            || ReadWithoutFaults(partition, key) is not { Queued: false, Stored: { } stored }) return null;
+        RecordCodec.Write(to, stored.Record);
+        return (stored.Generation, stored.Floor);
     }
 
     public StoreRead ReadOutline(PartitionId partition, Key key) => ReadOutline(partition, key, 0);

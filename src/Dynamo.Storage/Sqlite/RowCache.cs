@@ -67,6 +67,10 @@ internal sealed class RowCache
     public PackedRow? Read(RecordRow id, bool mayOmitValue = false) =>
         ShardOf(id, out var hash).Read(hash, id, mayOmitValue);
 
+    /// <inheritdoc cref="IRowCache.TryCopy"/>
+    /// <remarks>It leaves misses and promotions to the <see cref="Read"/> that follows them.</remarks>
+    public (ulong, ulong)? TryCopy(RecordRow id, WireWriter to) => ShardOf(id, out var hash).TryCopy(hash, id, to);
+
     /// <summary>Returns the summary of a row, or null if it is not cached.</summary>
     public RowSummary? Peek(RecordRow id) => ShardOf(id, out var hash).Peek(hash, id);
 
@@ -139,6 +143,16 @@ internal sealed class RowCache
                 _old.Remove(hash, id);
                 Put(hash, id, row);
                 return row;
+            }
+        }
+
+        public (ulong, ulong)? TryCopy(uint hash, RecordRow id, WireWriter to)
+        {
+            lock (_lock)
+            {
+                if (_young.Find(hash, id) is not (>= 0 and var offset)) return null;
+                _hits++;
+                return _young.CopyTo(offset, to);
             }
         }
 

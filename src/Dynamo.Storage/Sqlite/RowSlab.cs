@@ -64,6 +64,14 @@ internal sealed class RowSlab(int capacity)
         };
     }
 
+    /// <summary>Appends a row's body, and returns its generation and floor.</summary>
+    public (ulong, ulong) CopyTo(int offset, WireWriter to)
+    {
+        ref readonly var header = ref HeaderAt(offset);
+        to.Raw(BytesAt(BodyOffset(offset), header.BodyBytes));
+        return (header.Generation, header.Floor);
+    }
+
     /// <summary>Returns the summary of the row at an offset.</summary>
     public RowSummary Peek(int offset)
     {

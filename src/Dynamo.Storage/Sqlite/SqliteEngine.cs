@@ -15,7 +15,7 @@ namespace Dynamo.Storage;
 /// Source: DeCandia et al., Dynamo (SOSP 2007), sections 5 (local persistence component) and 6.1 (object buffer).
 /// Differs: SQLite instead of Berkeley DB or MySQL, and the buffer is flushed continuously rather than periodically.
 /// </remarks>
-public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
+public sealed partial class SqliteEngine : IStorageEngine, IRowScanner, IRowCache
 {
     /// <summary>The database's file name within the folder. The names of its logs start with it.</summary>
     /// <remarks>In an encrypted store, this file holds the wrapped data key, and the database is <c>store.db.enc</c>.</remarks>
@@ -171,6 +171,10 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
     public StoreRead ReadOutline(PartitionId partition, Key key) => Read(partition, key, 0);
 
     public StoreRead ReadOutline(PartitionId partition, Key key, int longerThan) => Read(partition, key, longerThan);
+
+    (ulong, ulong)? IRowCache.TryCopy(PartitionId partition, Key key, WireWriter to) =>
+        new RecordRow(partition, key) is var row && _overlay.Records.Newest(row) is null
+        && Volatile.Read(ref _disposed) == 0 ? _cache.TryCopy(row, to) : null;
 
     // A record larger than longerThan bytes may be returned as version metadata only; null always reads the values.
     private StoreRead Read(PartitionId partition, Key key, int? longerThan)

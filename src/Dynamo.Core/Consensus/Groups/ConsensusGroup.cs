@@ -246,6 +246,9 @@ internal sealed class ConsensusGroup
         if (_discards.IsBehind) Save(State, [_discards.CatchUp()]);
     }
 
+    /// <summary>Whether <see cref="CheckDiscards"/> would find damage.</summary>
+    public bool HasUnhandledDiscards => _discards.IsBehind;
+
     /// <summary>Treats rows that the store has discarded as damage. Returns whether that ended the role.</summary>
     public bool CheckDiscards()
     {

@@ -46,6 +46,10 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
     public ConsistentRow? Read(Key key, out bool isQueued, bool mayOmitValue = false) =>
         Read(key, mayOmitValue, out isQueued, out _);
 
+    /// <summary>Attempts to borrow a durable row from the store's cache. Otherwise the caller must read it.</summary>
+    public bool TryPeek(Key key, out CachedRow row) =>
+        node.CachedRows.TryRead(Partition, key, out row) && !group.HasUnhandledDiscards;
+
     /// <summary>Checks a row that another state machine has reported as corrupt.</summary>
     public void Verify(Key key)
     {

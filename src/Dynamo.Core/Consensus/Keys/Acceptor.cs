@@ -3,7 +3,10 @@ using System.Collections.Immutable;
 namespace Dynamo.Core;
 
 /// <summary>The CASPaxos acceptor for the keys of one group. It responds only with durable state.</summary>
-/// <remarks>Source: Rystsov, CASPaxos: Replicated State Machines without logs (2018).</remarks>
+/// <remarks>
+/// Only a voter of a request's epoch may vote: a sealed one has offered its rows as final.
+/// Source: Rystsov, CASPaxos: Replicated State Machines without logs (2018).
+/// </remarks>
 internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
 {
     /// <summary>Promises a ballot, and returns the accepted record if the proposer does not have it.</summary>
@@ -12,7 +15,11 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
     /// <param name="fetched">The result of the <see cref="KeyFetch"/> for this request, if it needed one.</param>
     public void OnPrepare(NodeId from, PaxosPrepare prepare, ConsistentRow? fetched = null)
     {
-        if (ReadForVote(from, prepare.Id, prepare.Key, prepare.Ballot.Epoch, out _) is not { } row) return;
+        if (!group.VotesIn(prepare.Ballot.Epoch) || group.Rows.Read(prepare.Key, out _) is not { } row)
+        {
+            node.Send(from, PaxosReply.Abstention(prepare.Id));
+            return;
+        }
 
         // A promise reports the row, so the row must not lack a value that was chosen in an earlier epoch.
         if (!group.HasSynced(row) && fetched is null)
@@ -43,7 +50,17 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
     public void OnAccept(NodeId from, PaxosAccept accept)
     {
         var (id, key, ballot, record) = accept;
-        if (ReadForVote(from, id, key, ballot.Epoch, out _, mayOmitValue: true) is not { } row) return;
+
+        // The row's record serves only to tell whether this is a change, and another version always is one.
+        var version = ConsistentRow.VersionOf(record);
+        var read = !group.VotesIn(ballot.Epoch) ? null
+            : group.Rows.TryPeek(key, out var cached) && version != 0 && version != cached.Version ? cached.Ballots
+            : group.Rows.Read(key, out _, mayOmitValue: true);
+        if (read is not { } row)
+        {
+            node.Send(from, PaxosReply.Abstention(id));
+            return;
+        }
 
         var reply = new PaxosReply(id, Vote.Granted, ballot.Next(), ballot, Record.Empty);
         if (row.Accepted == ballot)
@@ -66,7 +83,7 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
 
     /// <summary>Votes on a clear as on an accept, and returns whether it is granted.</summary>
     /// <param name="clear">The clear.</param>
-    /// <param name="row">The local row, with its whole record.</param>
+    /// <param name="row">The local row, whose record may already lack the published changes.</param>
     /// <param name="changes">The step's next write, which must be durable before the vote is sent.</param>
     public bool TryAccept(ClearAccept clear, ConsistentRow row, List<StoreChange> changes)
     {
@@ -100,12 +117,14 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
     /// <summary>Reports the accepted ballot without promising anything.</summary>
     public void OnRead(NodeId from, PaxosRead read)
     {
-        if (ReadForVote(from, read.Id, read.Key, read.Epoch, out var isQueued, mayOmitValue: true) is not { } row)
-            return;
+        var isQueued = false;
+        var found = !group.VotesIn(read.Epoch) ? null
+            : group.Rows.TryPeek(read.Key, out var cached) ? cached.Ballots
+            : group.Rows.Read(read.Key, out isQueued, mayOmitValue: true);
 
         // A queued accept is no vote yet: a crash would undo it after the reader has counted it towards a majority.
         // The sync may still replace the row with any ballot of an earlier epoch.
-        if (!group.HasSynced(row) && !group.ReadsUnsynced(node.View))
+        if (found is not { } row || (!group.HasSynced(row) && !group.ReadsUnsynced(node.View)))
         {
             node.Send(from, PaxosReply.Abstention(read.Id));
             return;
@@ -189,17 +208,6 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
             && (PromiseOf(row) >= tombstone.Accepted || tombstone.Accepted.Epoch < group.Configuration.Epoch));
     }
 
-    // Returns null, after responding, if this node cannot vote. Only a voter of the ballot's epoch may: a sealed one
-    // has offered its rows as final.
-    private ConsistentRow? ReadForVote(
-        NodeId from, RequestId id, Key key, int epoch, out bool isQueued, bool mayOmitValue = false)
-    {
-        isQueued = false;
-        if (group.VotesIn(epoch) && group.Rows.Read(key, out isQueued, mayOmitValue) is { } row) return row;
-        node.Send(from, PaxosReply.Abstention(id));
-        return null;
-    }
-
     // A rejection is no vote and can only delay the proposer, so it need not wait for the row to be durable.
     private void Reject(NodeId from, RequestId id, ConsistentRow row) =>
         node.Send(from, new PaxosReply(id, Vote.Preempted, PromiseOf(row), row.Accepted, Record.Empty));
@@ -217,13 +225,7 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
         }
 
         if (isChange) node.ReportToWatchers(key);
-        var queuedAt = node.Now;
-        node.Write([group.Rows.Put(key, row, isChange)], () =>
-        {
-            node.Budget.OnVote(node.Now - queuedAt);
-            node.Effects.Observe(Observation.ReplicaWritten.Instance);
-            node.Send(from, reply);
-        });
+        node.WriteVote(group.Rows.Put(key, row, isChange), from, reply);
         if (group.IsServing) group.Reaper.Track(key, row);
         if (row.Promised.Round > Ballot.HighRound) group.Reconfigurer.OnRoundsRunningOut();
     }

@@ -30,6 +30,9 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     private int _timeouts;
     private bool _isLarge, _wasRejected, _hasOwnVote;
 
+    // Whether the latest record was read without its value.
+    private bool _lacksValue;
+
     private enum Phase
     {
         Idle,
@@ -45,6 +48,10 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     private bool AwaitsOwnDisk => _phase is Phase.Preparing or Phase.Accepting && !_hasOwnVote && !_wasRejected;
 
     private Instant SlowAt => _sentAt + group.Proposer.SlowPhase;
+
+    // Such a write replaces the value without looking at it.
+    private bool IsBlindWrite => _queue is
+        [{ Attempts: null, Operation: { IsWrite: true, Condition: WriteCondition.None, Capture: null } }];
 
     public void Enqueue(PendingOperation pending)
     {
@@ -213,15 +220,32 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         {
             BackOff();
         }
-        else if (!Node.ReachesMajority(group.Configuration)
-            || group.Rows.Read(key, out _) is not { } row || !Begin(row))
+        else if (!Node.ReachesMajority(group.Configuration) || ReadRow() is not { } row || !Begin(row))
         {
             Fail(CallStatus.NoQuorum, static _ => true);
             Finish();
         }
     }
 
-    // Returns false if the epoch has no ballots left.
+    private ConsistentRow? ReadRow()
+    {
+        var hasRecord = _phase == Phase.Requesting && (IsBlindWrite || !_lacksValue);
+        if (!(hasRecord || IsBlindWrite) || !group.Rows.TryPeek(key, out var cached)) return ReadWholeRow();
+
+        // A ballot has one value, so the record that was read before the request is still the row's.
+        if (hasRecord && cached.Ballots.Accepted == _latest.Accepted) return cached.With(_latest.Record);
+        var outline = IsBlindWrite ? cached.Outline() : null;
+        _lacksValue = outline is not null;
+        return outline ?? cached.With(cached.Bytes);
+    }
+
+    private ConsistentRow? ReadWholeRow()
+    {
+        _lacksValue = false;
+        return group.Rows.Read(key, out _);
+    }
+
+    // Returns false if the epoch has no ballots left, or the row cannot be read.
     private bool Begin(ConsistentRow row)
     {
         var epoch = group.Configuration.Epoch;
@@ -238,6 +262,9 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
 
         if (TryRequestBallot(row) || TryDefer(row)) return true;
 
+        // The queue can change during a prepare, and the accept may then have to repeat the value.
+        if (_lacksValue) return ReadWholeRow() is { } whole && Begin(whole);
+
         // A proposer on the fast path advances by one round per write, so a retry must leap to overtake it.
         var rounds = 1 << Math.Min(3 * _failures, 12);
         var highest = Ballot.Max(_highestSeen, group.Acceptor.PromiseOf(row));
@@ -253,6 +280,8 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         if (!Node.View.Clock.IsTrusted && !RejectWhatNeedsClock()) return;
         var record = Proposal.Evaluate(_latest.Record, _queue, _ballot, group.Configuration, Node.Voter, Node.Now);
         Proposal.Verify(_latest.Record, record, _queue);
+        Invariant.Holds(
+            !_lacksValue || ConsistentRow.VersionOf(record) == _ballot.Value, "A value that was omitted is replaced.");
         _proposed = record.Changes.IsEmpty ? Record.Empty : record;
         _fresh = Node.Unpublished.FreshChangesOf(key, _latest.Record, record);
         Broadcast(Phase.Accepting, new PaxosAccept(NewRequest(), key, _ballot, record), record);

@@ -19,7 +19,7 @@ internal static class Proposal
         var changes = latest.Changes.Clear(queue);
         var record = latest.Intent is { } intent ? Resolve(latest, intent, queue, voters, now, ref changes) : latest;
         var timestamp = Math.Max(now.Microseconds, record.LatestTimestamp + 1);
-        var tombstone = new Sibling(ConsistentRow.DotOf(ballot.Value), timestamp, null);
+        var dot = ConsistentRow.DotOf(ballot.Value);
 
         // A locked value does not expire, because the transaction's condition must still hold when it commits.
         var expiredBy = latest.Intent is null ? now : default;
@@ -29,20 +29,17 @@ internal static class Proposal
         if (record.IsEmpty && queue.Exists(static p => p.Operation.IsTransactional))
             record = ConsistentRow.Vacancy(ballot);
         else if (current is null && !record.IsDeleted)
-            record = ConsistentRow.Successor(record, tombstone, voters, writer: null);
+            record = ConsistentRow.Successor(record, new Sibling(dot, timestamp, null), voters, writer: null);
 
         // A write that another proposer has adopted is not applied again, even if the key has been locked since. No
         // other may follow it in this round, because that would overwrite the evidence.
         var (changer, written) = FindAdopted(queue, ConsistentRow.LastWriteOf(latest, self));
-        var backlog = changes;
-        if (changer is null && record.Intent is null && queue.Find(p =>
-            p.Operation.IsChange && p.Operation.IsSatisfiedBy(current, record)
-            && !backlog.Blocks(p.Operation)) is { } next)
+        if (changer is null && record.Intent is null && FindChange(queue, record, current, changes) is { } next)
         {
             var operation = next.Operation;
             var expiresAt = operation.Ttl is { } ttl ? (now + ttl).Microseconds : 0;
             changer = next;
-            written = tombstone with { Value = operation.Value, ExpiresAt = expiresAt };
+            written = new Sibling(dot, timestamp, operation.Value) { ExpiresAt = expiresAt };
 
             // The attempt is recorded before it is sent: from here on, the write cannot be reported as rejected.
             if (operation.IsWrite) (changer.Attempts ??= new(1)).Add(written);
@@ -132,6 +129,15 @@ internal static class Proposal
         return (
             current is null ? CallStatus.FailedOnAbsentKey : CallStatus.FailedOnExistingKey,
             operation.Kind == OperationKind.Swap ? record : Record.Empty);
+    }
+
+    private static PendingOperation? FindChange(
+        List<PendingOperation> queue, Record record, Sibling? current, ImmutableArray<CapturedChange> changes)
+    {
+        foreach (var pending in queue)
+            if (pending.Operation is { IsChange: true } operation && operation.IsSatisfiedBy(current, record)
+                && !changes.Blocks(operation)) return pending;
+        return null;
     }
 
     private static (PendingOperation? Writer, Sibling? Written) FindAdopted(List<PendingOperation> queue, long version)

@@ -58,7 +58,7 @@ internal sealed class Proposer(ConsensusNode node, ConsensusGroup group)
         var vote = IsBusyWith(request.Key) ? Vote.Preempted
             : node.ChosenBallots.Take(request.Key) == request.Chosen ? Vote.Granted
             : Vote.Abstained;
-        node.Send(from, PaxosReply.Abstention(request.Id) with { Vote = vote });
+        node.Send(from, new PaxosReply(request.Id, vote, default, default, Record.Empty));
     }
 
     /// <summary>Has the voters accept a key's current value again, or a tombstone if it has expired.</summary>

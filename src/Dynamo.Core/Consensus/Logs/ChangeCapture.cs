@@ -46,28 +46,27 @@ internal static class ChangeCapture
     }
 
     /// <summary>Returns a record without the changes that have been published.</summary>
-    public static Record Without(this Record record, PublishedKey published) =>
-        record.With(record.Intent, record.Changes.Clear(new Capture(published.Log), published.Version));
+    public static Record Without(this Record record, PublishedKey published) => record.Changes.IsEmpty ? record
+        : record.With(record.Intent, record.Changes.Clear(new Capture(published.Log), published.Version));
 
     /// <summary>Adds the changes of a write. A step that leaves the image as it is has none.</summary>
     public static ImmutableArray<CapturedChange> Add(
         this ImmutableArray<CapturedChange> pending, Capture capture, Value? old, Sibling written)
     {
-        var change = new CapturedChange(capture.Log, (long)written.Dot.Counter, written.Timestamp, null, capture.Note)
-        {
-            IsExpiry = capture.IsExpiry,
-        };
-        if (capture.Note is not null) return pending.Add(change);
+        if (capture.Note is not null) return pending.Add(Change(null, capture.Note));
 
         var before = CapturedChange.ImageOf(old);
-        foreach (var step in capture.Steps.Add(written.Value))
+        for (var step = 0; step <= capture.Steps.Length; step++)
         {
-            var after = CapturedChange.ImageOf(step);
-            if (!Equals(before, after)) pending = pending.Add(change with { Old = before, New = after });
+            var after = CapturedChange.ImageOf(step < capture.Steps.Length ? capture.Steps[step] : written.Value);
+            if (!Equals(before, after)) pending = pending.Add(Change(before, after));
             before = after;
         }
 
         return pending;
+
+        CapturedChange Change(Value? from, Value? to) =>
+            new(capture.Log, (long)written.Dot.Counter, written.Timestamp, from, to) { IsExpiry = capture.IsExpiry };
     }
 
     /// <summary>

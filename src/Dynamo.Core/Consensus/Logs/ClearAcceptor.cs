@@ -43,9 +43,13 @@ internal static class ClearAcceptor
     private static (ConsensusGroup Group, ConsistentRow Row)? Read(ConsensusNode node, ClearAccept clear)
     {
         var key = clear.Published.Key;
-        return !node.IsStoreOverloaded && !node.Quarantine.Contains(key)
-            && node.Groups.Find(key) is { IsVoting: true } group && group.Rows.Read(key, out _) is { } row
-                ? (group, row)
-                : null;
+        if (node.IsStoreOverloaded || node.Quarantine.Contains(key)
+            || node.Groups.Find(key) is not { IsVoting: true } group) return null;
+        if (!group.Rows.TryPeek(key, out var cached))
+            return group.Rows.Read(key, out _) is { } row ? (group, row) : null;
+
+        // The changes are about half of the record, and normally none of them stays.
+        var rest = RecordCodec.WithoutChanges(cached.Bytes, clear.Published.Log, clear.Published.Version);
+        return (group, cached.With(rest.IsEmpty ? cached.Bytes : rest));
     }
 }
