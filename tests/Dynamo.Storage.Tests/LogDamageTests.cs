@@ -225,7 +225,7 @@ public class LogDamageTests : IDisposable
             {
                 var cipher = Crashed.Options.DataKey?.CipherOf(salt);
                 foreach (var (_, row, body, _, _) in RedoFrame.Decode(payload, cipher, at)!)
-                    if (row.Body.AsSpan().IndexOf(System.Text.Encoding.UTF8.GetBytes(text)) is >= 0 and var within)
+                    if (row.Body.IndexOf(System.Text.Encoding.UTF8.GetBytes(text)) is >= 0 and var within)
                         offsets.Add(at + body + within);
             }
         }

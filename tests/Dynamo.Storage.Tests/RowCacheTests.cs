@@ -80,11 +80,11 @@ public sealed class RowCacheTests
     public void A_read_returns_a_copy_that_later_commits_do_not_change()
     {
         var cache = new RowCache(1 << 20);
-        cache.Commit([(At(1), Row(1) with { Body = [1, 2, 3] })]);
+        cache.Commit([(At(1), Row(1) with { Owned = [1, 2, 3] })]);
         var read = cache.Read(At(1))!;
-        cache.Commit([(At(1), Row(2) with { Body = [4, 5, 6] })]);
-        Assert.Equal([1, 2, 3], read?.Body);
-        Assert.Equal([4, 5, 6], cache.Read(At(1))!.Value.Body);
+        cache.Commit([(At(1), Row(2) with { Owned = [4, 5, 6] })]);
+        Assert.Equal([1, 2, 3], read?.ToArray());
+        Assert.Equal([4, 5, 6], cache.Read(At(1))!.Value.ToArray());
     }
 
     [Fact]
@@ -115,7 +115,7 @@ public sealed class RowCacheTests
         for (var i = 0; i < rows.Count; i++)
         {
             var read = cache.Read(At(i))!.Value;
-            Assert.Equal((rows[i].Floor, true), (read.Floor, read.Body.AsSpan().SequenceEqual(rows[i].Body)));
+            Assert.Equal((rows[i].Floor, true), (read.Floor, read.Body.SequenceEqual(rows[i].Body)));
         }
     }
 
@@ -140,7 +140,8 @@ public sealed class RowCacheTests
             else if (act < 45)
             {
                 reads++;
-                var (peeked, found) = (cache.Peek(where), cache.Read(where));
+                var (peeked, copied) = (cache.Peek(where), step % 2 == 0 ? cache.CopyTo(where, new WireWriter()) : null);
+                var found = copied ?? cache.Read(where);
                 Assert.Equal(peeked is null, found is null);
                 if (found is not { } read) continue;
                 hits++;
@@ -148,8 +149,8 @@ public sealed class RowCacheTests
                 Assert.Equal((expected.Generation, expected.Floor, expected.Kind), (read.Generation, read.Floor, read.Kind));
                 Assert.Equal((expected.Kind, expected.Body.Length), (peeked!.Value.Kind, peeked.Value.BodyBytes));
                 var hasBody = expected is { Kind: RowKind.Indexed, Body.Length: <= LargeBodies.MaxInlineBytes };
-                Assert.Equal(hasBody ? expected.Body : null, peeked.Value.Indexed);
-                Assert.Equal(expected.Body, read.Body);
+                Assert.Equal(hasBody ? expected.ToArray() : null, peeked.Value.Indexed);
+                Assert.Equal(expected.ToArray(), read.ToArray());
             }
             else if (act < 55)
             {
@@ -195,6 +196,40 @@ public sealed class RowCacheTests
             random.NextBytes(body);
             return new PackedRow(body, (ulong)random.NextInt64(), (ulong)random.NextInt64(), (RowKind)random.Next(3));
         }
+    }
+
+    [Fact]
+    public void Records_that_were_encoded_for_a_frame_stay_intact_in_the_cache()
+    {
+        using var folder = new TempFolder();
+        using var engine = SqliteEngine.Open(folder.Options);
+        for (var batch = 0; batch < 3; batch++)
+            engine.Store([.. Enumerable.Range(batch * 20, 20).Select(i => Engines.Put(KeyOf(i), Expected(i)))]);
+
+        for (var i = 0; i < 60; i++)
+        {
+            var (expected, copy) = (Expected(i), new WireWriter());
+            Assert.Equal((expected.Generation, expected.Floor), ((IRowCache)engine).TryCopy(P0, KeyOf(i), copy));
+            Assert.Equal(RecordCodec.ToBytes(expected.Record), copy.ToArray());
+        }
+
+        static StoredRecord Expected(int i) => Stored(1, $"{i}".PadRight(700), floor: (ulong)i);
+    }
+
+    [Fact]
+    public void A_cached_row_is_not_copied_while_a_change_of_it_is_queued()
+    {
+        using var folder = new TempFolder();
+        using var maySync = new ManualResetEventSlim(initialState: true);
+        using var engine = SqliteEngine.Open(folder.Options with { BeforeRedoSync = () => maySync.Wait() });
+        engine.Store(Engines.Put(KeyOf(1), Stored(1)));
+        maySync.Reset();
+
+        engine.Enqueue([Engines.Put(KeyOf(1), Stored(2))], static _ => { });
+        var copied = ((IRowCache)engine).TryCopy(P0, KeyOf(1), new WireWriter());
+        maySync.Set();
+
+        Assert.Null(copied);
     }
 
     [Fact]

@@ -58,7 +58,7 @@ internal sealed class ReaderConnection(string path, SqliteOptions options, Large
         using var reset = row.ResetOnExit();
         if (!row.Step()) return null;
         var (packed, large) = (PackedRow.Of(copy, new TermBuffer(), new WireWriter()), row.NumberOrNull(5));
-        var inline = large is null ? packed.Body : RecordCodec.ToBytes(RecordCodec.OutlineOf(copy.Record));
+        var inline = large is null ? packed.ToArray() : RecordCodec.ToBytes(RecordCodec.OutlineOf(copy.Record));
         foreach (var generation in (ReadOnlySpan<ulong>)[row.Unsigned(2), copy.Generation])
         {
             var sum = Rows.RecordChecksum(

@@ -67,9 +67,8 @@ internal sealed class RowCache
     public PackedRow? Read(RecordRow id, bool mayOmitValue = false) =>
         ShardOf(id, out var hash).Read(hash, id, mayOmitValue);
 
-    /// <inheritdoc cref="IRowCache.TryCopy"/>
-    /// <remarks>It leaves misses and promotions to the <see cref="Read"/> that follows them.</remarks>
-    public (ulong, ulong)? TryCopy(RecordRow id, WireWriter to) => ShardOf(id, out var hash).TryCopy(hash, id, to);
+    /// <summary>Appends a row's body to a buffer, or returns null. A miss is counted by the read after it.</summary>
+    public PackedRow? CopyTo(RecordRow id, WireWriter to) => ShardOf(id, out var hash).CopyTo(hash, id, to);
 
     /// <summary>Returns the summary of a row, or null if it is not cached.</summary>
     public RowSummary? Peek(RecordRow id) => ShardOf(id, out var hash).Peek(hash, id);
@@ -124,36 +123,15 @@ internal sealed class RowCache
         {
             lock (_lock)
             {
-                var offset = _young.Find(hash, id);
-                if (offset >= 0)
-                {
-                    _hits++;
-                    return _young.Read(offset, mayOmitValue ? _scratch : null);
-                }
-
-                offset = _old.Find(hash, id);
-                if (offset < 0)
-                {
-                    _misses++;
-                    return null;
-                }
-
-                _hits++;
-                var row = _old.Read(offset);
-                _old.Remove(hash, id);
-                Put(hash, id, row);
-                return row;
+                if (Use(hash, id) is >= 0 and var offset) return _young.Read(offset, mayOmitValue ? _scratch : null);
+                _misses++;
+                return null;
             }
         }
 
-        public (ulong, ulong)? TryCopy(uint hash, RecordRow id, WireWriter to)
+        public PackedRow? CopyTo(uint hash, RecordRow id, WireWriter to)
         {
-            lock (_lock)
-            {
-                if (_young.Find(hash, id) is not (>= 0 and var offset)) return null;
-                _hits++;
-                return _young.CopyTo(offset, to);
-            }
+            lock (_lock) return Use(hash, id) is >= 0 and var offset ? _young.CopyTo(offset, to) : null;
         }
 
         public RowSummary? Peek(uint hash, RecordRow id)
@@ -196,6 +174,24 @@ internal sealed class RowCache
                 _old.Clear();
                 Array.Fill(_changedAt, cache.Commits);
             }
+        }
+
+        // Counts a hit, and returns the row's offset in the young slab, or -1 if it is absent.
+        private int Use(uint hash, RecordRow id)
+        {
+            var offset = _young.Find(hash, id);
+            if (offset < 0 && _old.Find(hash, id) is >= 0 and var oldOffset)
+            {
+                // Making room can clear the old slab, so the row cannot move directly.
+                _scratch.Clear();
+                var row = _old.CopyTo(oldOffset, _scratch);
+                _old.Remove(hash, id);
+                Put(hash, id, row);
+                offset = _young.Find(hash, id);
+            }
+
+            if (offset >= 0) _hits++;
+            return offset;
         }
 
         // The caller has ensured that the old slab has no row with this key.

@@ -64,12 +64,13 @@ internal sealed class RowSlab(int capacity)
         };
     }
 
-    /// <summary>Appends a row's body, and returns its generation and floor.</summary>
-    public (ulong, ulong) CopyTo(int offset, WireWriter to)
+    /// <summary>Appends a row's body to a buffer, from which the result borrows it.</summary>
+    public PackedRow CopyTo(int offset, WireWriter to)
     {
         ref readonly var header = ref HeaderAt(offset);
         to.Raw(BytesAt(BodyOffset(offset), header.BodyBytes));
-        return (header.Generation, header.Floor);
+        var body = to.WrittenMemory[^header.BodyBytes..];
+        return new PackedRow(null, header.Generation, header.Floor, (RowKind)header.Kind) { Borrowed = body };
     }
 
     /// <summary>Returns the summary of the row at an offset.</summary>

@@ -164,25 +164,33 @@ internal enum RowKind
 }
 
 /// <summary>A stored record in encoded form, decoded on demand.</summary>
-/// <param name="Body">The record's bytes, which must not be modified.</param>
+/// <param name="Owned">The record's bytes, which must not be modified, or null if they are borrowed.</param>
 /// <param name="Generation">See <see cref="StoredRecord.Generation"/>.</param>
 /// <param name="Floor">See <see cref="StoredRecord.Floor"/>.</param>
 /// <param name="Kind">Whether the row is plain, deleted or indexed.</param>
-internal readonly record struct PackedRow(byte[] Body, ulong Generation, ulong Floor, RowKind Kind)
+internal readonly record struct PackedRow(byte[]? Owned, ulong Generation, ulong Floor, RowKind Kind)
 {
     /// <summary>Packs a record, sharing its bytes.</summary>
     public static PackedRow Of(StoredRecord stored, RowKind kind) => new(RecordCodec.ToBytes(stored.Record), stored.Generation, stored.Floor, kind);
 
     /// <summary>Packs a record, and fills a buffer with its index terms.</summary>
-    public static PackedRow Of(StoredRecord stored, TermBuffer terms, WireWriter scratch)
+    /// <remarks>A record without an encoding is appended to a buffer, from which the row borrows it.</remarks>
+    public static PackedRow Of(StoredRecord stored, TermBuffer terms, WireWriter buffer)
     {
-        var body = RecordCodec.ToBytes(stored.Record, scratch);
-        RecordCodec.ReadTerms(body, terms);
+        var (owned, start) = (stored.Record.Bytes, buffer.Length);
+        if (owned is null) RecordCodec.Write(buffer, stored.Record);
+        var borrowed = buffer.WrittenMemory[start..];
+        RecordCodec.ReadTerms(owned ?? borrowed.Span, terms);
 
         // A tombstone has a term while it has pending changes.
         var kind = terms.Count > 0 ? RowKind.Indexed : stored.Record.IsDeleted ? RowKind.Deleted : RowKind.Plain;
-        return new PackedRow(body, stored.Generation, stored.Floor, kind);
+        return new PackedRow(owned, stored.Generation, stored.Floor, kind) { Borrowed = borrowed };
     }
+
+    /// <summary>The record's bytes in a shared buffer, valid until that is cleared.</summary>
+    public ReadOnlyMemory<byte> Borrowed { private get; init; }
+
+    public ReadOnlySpan<byte> Body => Owned ?? Borrowed.Span;
 
     /// <summary>Whether the body has only the version metadata. Such a row must not be stored or cached.</summary>
     public bool IsOutline { get; init; }
@@ -190,7 +198,10 @@ internal readonly record struct PackedRow(byte[] Body, ulong Generation, ulong F
     public RowSize Size => new(Kind == RowKind.Deleted, Body.Length);
 
     /// <summary>The record, which shares its bytes with the row.</summary>
-    public StoredRecord Stored() => new(RecordCodec.OfBytes(Body), Generation, Floor);
+    public StoredRecord Stored() => new(RecordCodec.OfBytes(ToArray()), Generation, Floor);
+
+    /// <summary>Returns the record's bytes, or a copy if they are borrowed.</summary>
+    public byte[] ToArray() => Owned ?? Borrowed.ToArray();
 }
 
 /// <summary>CRC-32C over the parts of a row. It includes the key, so a misplaced row fails the check.</summary>

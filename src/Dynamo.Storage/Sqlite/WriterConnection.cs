@@ -283,9 +283,11 @@ internal sealed class WriterConnection : Connection
 
     private PackedRow Replace(RecordRow id, PreviousRow? previous, StoredRecord stored)
     {
+        // The row outlives the scratch buffer's content, so it needs the record's own encoding.
+        var body = RecordCodec.ToBytes(stored.Record, _scratch);
         var row = PackedRow.Of(stored, _terms, _scratch);
         Release(id, previous, _terms.ToArray());
-        var (inline, large) = Store(stored.Record, row.Body);
+        var (inline, large) = Store(stored.Record, body);
         Store(id.Partition, id.Key, stored, row.Kind, inline, large);
         return row;
     }

@@ -62,13 +62,13 @@ internal sealed class RedoFrame
         _payload.Count(storedBytes);
         if (_cipher is null)
         {
-            _payload.Raw(row.Body.AsSpan(0, reference.At));
-            _payload.Raw(row.Body.AsSpan(reference.At + reference.Length));
+            _payload.Raw(row.Body[..reference.At]);
+            _payload.Raw(row.Body[(reference.At + reference.Length)..]);
             return HeaderBytes + _payload.Length - storedBytes;
         }
 
         var offset = HeaderBytes + _sealedBodyBytes;
-        _bodiesToSeal.Add(reference.Omit(row.Body));
+        _bodiesToSeal.Add(reference.Omit(row.ToArray()));
         _sealedBodyBytes += storedBytes + AesMessage.Overhead;
         return offset;
     }
@@ -204,7 +204,7 @@ internal readonly record struct FrameRecord(
     /// <summary>Returns the complete row, or null if the bytes that it refers to are damaged.</summary>
     /// <exception cref="SqliteFailure">The file cannot be read.</exception>
     public PackedRow? Restore(RedoSegment segment) => Reference.IsNone ? Row
-        : Reference.Restore(Row.Body, segment) is { } body && LoggedRow.ChecksumOf(body) == Sum
-            ? Row with { Body = body }
+        : Reference.Restore(Row.ToArray(), segment) is { } body && LoggedRow.ChecksumOf(body) == Sum
+            ? Row with { Owned = body }
             : null;
 }

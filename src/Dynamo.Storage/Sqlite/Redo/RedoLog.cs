@@ -43,7 +43,9 @@ internal sealed class RedoLog : IDisposable
     private readonly WriterLookups _lookups;
     private readonly RedoFile?[] _files = new RedoFile?[RedoFile.Count];
     private readonly RedoFrame _frame = new();
-    private readonly WireWriter _scratch = new(4096);
+
+    // The encodings of the frame's records that had none, which the row cache copies once the frame is durable.
+    private readonly WireWriter _bodies = new(4096);
     private readonly CountChanges _counts = new();
     private readonly List<(RecordRow Id, PackedRow? Row)> _cached = [];
     private readonly TermBuffer _terms = new();
@@ -375,6 +377,7 @@ internal sealed class RedoLog : IDisposable
         _frame.Clear(segment.Cipher);
         _counts.Clear();
         _cached.Clear();
+        _bodies.Clear();
         _appended.Clear();
         _appendedTerms.Clear();
         var sizes = !IsCold ? null : _lookups.SizesOf(
@@ -385,7 +388,7 @@ internal sealed class RedoLog : IDisposable
         {
             var put = (StoreChange.PutRecord)change;
             var id = new RecordRow(put.Partition, put.Key);
-            var row = PackedRow.Of(put.Stored, _terms, _scratch);
+            var row = PackedRow.Of(put.Stored, _terms, _bodies);
             var previous = _memtable.Find(id);
             if (sizes is null || !sizes.TryGetValue(id, out var size))
                 size = previous?.Size ?? _cache.Peek(id)?.Size ?? connection.SizeOf(id);
