@@ -15,8 +15,8 @@ internal abstract class ConsensusTask(ConsensusNode node)
     /// <summary>The time of the task's earliest entry in the scheduler's queue.</summary>
     public Instant QueuedAt { get; set; } = Instant.Never;
 
-    /// <summary>The subject of the step that created the task.</summary>
-    public StepScope Scope { get; } = node.Scope;
+    /// <summary>The subject of the step that started the task.</summary>
+    public StepScope Scope { get; protected set; } = node.Scope;
 
     /// <summary>Whether the <see cref="BackgroundBudget"/> paces the next page by bytes instead of by time.</summary>
     public virtual bool IsTransfer => false;

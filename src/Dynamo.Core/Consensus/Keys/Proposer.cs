@@ -48,7 +48,7 @@ internal sealed class Proposer(ConsensusNode node, ConsensusGroup group)
         else if (pending.Operation is { IsWrite: true, Capture.Log: var log } && node.Unpublished.IsFull(key, log))
             pending.Respond(node, CallStatus.Backlogged);
         else if (needsRound || !group.IsVoting || IsBusyWith(key)) Enqueue(key, pending);
-        else new QuorumRead(node, group, key, pending).Start();
+        else QuorumRead.Start(node, group, key, pending);
     }
 
     /// <summary>Hands the ballot that follows a chosen one to another voter, if this node still holds it.</summary>

@@ -43,6 +43,27 @@ public class ChangeEncodingTests
     }
 
     [Fact]
+    public void Clearing_an_encoding_gives_the_same_record_as_clearing_its_changes()
+    {
+        var cleared = 0;
+        foreach (var original in Records())
+        {
+            var stub = new CapturedChange(Logs[0], 0, 0, null, null) { SpilledThrough = 2 };
+            foreach (var record in (Record[])[original, original.With(null, [stub])])
+                for (var version = 0; version < 4; version++)
+                {
+                    var expected = record.Without(new PublishedKey(ConsistentCluster.Key, Logs[0], version));
+                    var isPlain = expected is { Intent: null, Changes.IsEmpty: true };
+                    var rest = RecordCodec.WithoutChanges(RecordCodec.ToBytes(record), Logs[0], version);
+                    Assert.Equal(isPlain ? RecordCodec.ToBytes(expected) : [], rest.ToArray());
+                    if (isPlain) cleared++;
+                }
+        }
+
+        Assert.InRange(cleared, 401, 800);
+    }
+
+    [Fact]
     public void A_chain_of_changes_stores_each_image_once()
     {
         Value[] images = [.. Enumerable.Range(0, 3).Select(static i => Transactions.ValueOf($"{i}".PadRight(1000)))];
