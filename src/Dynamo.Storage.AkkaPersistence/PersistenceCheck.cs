@@ -37,7 +37,24 @@ internal static class PersistenceCheck
         }
         finally
         {
-            folder.Delete(recursive: true);
+            await Delete(folder).ConfigureAwait(false);
+        }
+    }
+
+    // A plugin may still be creating its database after another has failed, and that failure is the one to report.
+    private static async Task Delete(DirectoryInfo folder)
+    {
+        for (var attempt = 0; attempt < 20; attempt++)
+        {
+            try
+            {
+                folder.Delete(recursive: true);
+                return;
+            }
+            catch (IOException)
+            {
+                await Task.Delay(50).ConfigureAwait(false);
+            }
         }
     }
 
