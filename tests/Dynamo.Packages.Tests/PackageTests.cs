@@ -193,7 +193,7 @@ public sealed class PackageTests(PackageFixture outside)
     [InlineData("Dynamo.Http", "Dynamo.Core Dynamo.Platform Dynamo.Telemetry")]
     [InlineData("Dynamo.Riak", "Dynamo.Core Dynamo.Http Dynamo.Platform Google.Protobuf")]
     [InlineData("Dynamo.DynamoDb", "AWSSDK.S3 AWSSDK.SecurityToken CsvHelper Dynamo.Core Dynamo.Http Dynamo.Platform "
-        + "Dynamo.Telemetry System.IO.Hashing ZstdSharp.Port")]
+        + "Dynamo.Telemetry System.IO.Hashing YamlDotNet ZstdSharp.Port")]
     [InlineData("Dynamo.Telemetry", "Dynamo.Core Dynamo.Platform")]
     [InlineData("Dynamo.Client", "Akka.Cluster.Tools Akka.Remote Dynamo.Core Dynamo.DataTypes Dynamo.Platform Dynamo.Remoting")]
     [InlineData("Dynamo.Remoting", "Akka.Cluster.Tools Akka.Remote Dynamo.Core Dynamo.Platform")]
