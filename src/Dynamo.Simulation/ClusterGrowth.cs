@@ -48,7 +48,7 @@ internal sealed class ClusterGrowth
         }
 
         if (!AwaitRing()) return Stuck();
-        simulator.Trace.WriteLine(simulator.Now, "", $"the cluster has grown from {InitialMembers} initial members");
+        simulator.Log("", $"the cluster has grown from {InitialMembers} initial members");
 
         // As 'dynamo status' advises. The setting takes effect at the next start.
         if (InitialMembers == 1) first.Contacts = [.. simulator.Nodes.Select(static node => node.Name)];

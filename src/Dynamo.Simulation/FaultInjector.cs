@@ -41,7 +41,7 @@ internal sealed class FaultInjector
     public void HealAll()
     {
         _stopped = true;
-        WriteTrace("", "all faults heal");
+        _simulator.Log("", "all faults heal");
         _simulator.Network.Heal();
         _simulator.Healed = true;
         foreach (var node in _simulator.Nodes)
@@ -92,7 +92,7 @@ internal sealed class FaultInjector
             case FaultKind.Stop:
                 var stopping = RandomNode();
                 if (stopping.Machine is null || !_simulator.Stop(stopping)) break;
-                WriteTrace(stopping.Name.Name, "shuts down cleanly");
+                _simulator.Log(stopping.Name.Name, "shuts down cleanly");
                 _simulator.After(_random.Jitter(Second), () => _simulator.Start(stopping));
                 break;
             case FaultKind.TornCrash:
@@ -106,19 +106,19 @@ internal sealed class FaultInjector
                 if (RandomNode() is { Index: > 0 } lost) Restore(lost);
                 break;
             case FaultKind.PowerLoss:
-                WriteTrace("", "all nodes lose power");
+                _simulator.Log("", "all nodes lose power");
                 foreach (var node in _simulator.Nodes) Crash(node, torn: false, wipe: false);
                 break;
             case FaultKind.BitFlip:
                 var flipped = RandomNode();
                 if (!_mayDamage(flipped)) break;
-                WriteTrace(flipped.Name.Name, "a bit flips on its disk");
+                _simulator.Log(flipped.Name.Name, "a bit flips on its disk");
                 _simulator.FlipBit(flipped);
                 break;
             case FaultKind.FailingDisk:
                 var failing = RandomNode();
                 failing.DiskFailsUntil = _simulator.Now + _random.Jitter(2 * Second);
-                WriteTrace(failing.Name.Name, "its disk fails half of the time");
+                _simulator.Log(failing.Name.Name, "its disk fails half of the time");
                 break;
             case FaultKind.SlowDisk:
                 SlowDown(RandomNode());
@@ -130,13 +130,13 @@ internal sealed class FaultInjector
                 var jumping = RandomNode();
                 var jump = _random.Below(1 << _random.Below(31));
                 jumping.Clock.Jump(jump);
-                WriteTrace(jumping.Name.Name, $"its clock jumps by {jump / 1e6:F3} s");
+                _simulator.Log(jumping.Name.Name, $"its clock jumps by {jump / 1e6:F3} s");
                 if (jumping.PausedUntil <= _simulator.Now) _simulator.Wake(jumping);
                 break;
             case FaultKind.Pause:
                 var paused = RandomNode();
                 paused.PausedUntil = _simulator.Now + RandomPause();
-                WriteTrace(paused.Name.Name, "pauses");
+                _simulator.Log(paused.Name.Name, "pauses");
                 break;
             case FaultKind.ReplaceLiving:
                 if (_operator.ChooseRunningMember() is { } running) Isolate(running, () => _operator.ReplaceRunningMember(running));
@@ -200,13 +200,13 @@ internal sealed class FaultInjector
 
     private void CutFor(List<(int From, int To)> connections, long duration, Func<string> describe, Action? afterwards = null)
     {
-        if (_simulator.Trace.Tells) WriteTrace("", describe());
+        if (_simulator.Trace.Tells) _simulator.Log("", describe());
         foreach (var (from, to) in connections) _simulator.Network.Cut(from, to);
         _simulator.After(duration, () =>
         {
             if (_stopped) return;
             foreach (var (from, to) in connections) _simulator.Network.Reconnect(from, to);
-            if (_simulator.Trace.Tells) WriteTrace("", $"healed: {describe()}");
+            if (_simulator.Trace.Tells) _simulator.Log("", $"healed: {describe()}");
             afterwards?.Invoke();
         });
     }
@@ -215,7 +215,8 @@ internal sealed class FaultInjector
     {
         if (node.Machine is null) return;
         if ((torn || wipe) && !_mayDamage(node)) (torn, wipe) = (false, false);
-        WriteTrace(node.Name.Name, wipe ? "crashes, and its disk is replaced" : torn ? "crashes while writing" : "crashes");
+        _simulator.Log(
+            node.Name.Name, wipe ? "crashes, and its disk is replaced" : torn ? "crashes while writing" : "crashes");
         _simulator.Kill(node, torn, wipe);
         // The clock may be adjusted, even backwards, while the process is down.
         if ((_simulator.Environment.Troubles & Trouble.Clock) != 0) node.Clock.Jump(_random.Below(2_000_000) - 1_000_000);
@@ -227,13 +228,13 @@ internal sealed class FaultInjector
         if (node.Machine?.View is not { } view) return;
         if (node.Backup is not { } backup || _random.Chance(0.5))
         {
-            WriteTrace(node.Name.Name, "is backed up");
+            _simulator.Log(node.Name.Name, "is backed up");
             node.Backup = node.Disk.Copy(_simulator.Environment.Partitions, BackupMark.Of(view, node.Machine.Founding, default));
             return;
         }
 
         if (!_mayDamage(node)) return;
-        WriteTrace(node.Name.Name, "will be restored from its backup");
+        _simulator.Log(node.Name.Name, "will be restored from its backup");
         Crash(node, torn: false, wipe: true);
         node.Restoring = backup;
     }
@@ -242,7 +243,7 @@ internal sealed class FaultInjector
     {
         if (node.SyncDelay > 0) return;
         node.SyncDelay = _random.Delay(_simulator.Environment.Settings.ReplicaTimeout * 2);
-        WriteTrace(node.Name.Name, $"its syncs take {node.SyncDelay / 1000} ms longer");
+        _simulator.Log(node.Name.Name, $"its syncs take {node.SyncDelay / 1000} ms longer");
         _simulator.After(_random.Jitter(6 * Second), () =>
         {
             if (!_stopped) node.SyncDelay = 0;
@@ -252,7 +253,7 @@ internal sealed class FaultInjector
     private void StartFalseSyncs(SimulatedNode node)
     {
         node.Disk.FakesSyncs = true;
-        WriteTrace(node.Name.Name, "its disk starts to report false syncs");
+        _simulator.Log(node.Name.Name, "its disk starts to report false syncs");
         _simulator.After(_random.Jitter(3 * Second), () =>
         {
             if (!node.Disk.FakesSyncs) return;
@@ -263,11 +264,6 @@ internal sealed class FaultInjector
 
     private string NamesOfSide(bool[] side, bool isFirstSide) =>
         string.Join(", ", _simulator.Nodes.Where(node => node.Index < side.Length && side[node.Index] == isFirstSide).Select(static node => node.Name));
-
-    private void WriteTrace(string source, string text)
-    {
-        if (_simulator.Trace.Tells) _simulator.Trace.WriteLine(_simulator.Now, source, text);
-    }
 }
 
 /// <summary>A kind of fault that the simulator injects.</summary>

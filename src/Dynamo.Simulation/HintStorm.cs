@@ -92,7 +92,7 @@ internal sealed class HintStorm
     {
         var waiting = _simulator.HintsLeft;
         var (hintsBefore, returned) = (History.Hints.Count, _simulator.Now);
-        _simulator.Trace.WriteLine(_simulator.Now, Target.Name.Name, $"restarts with {waiting} hints pending");
+        _simulator.Log(Target.Name.Name, $"restarts with {waiting} hints pending");
         _simulator.Start(Target);
         // A node that has not yet heard from any peer rejects requests, regardless of hints.
         if (!_simulator.Run(60 * Second, () => _simulator.AllMembersReachable)) return "The restarted node was not detected as reachable.";

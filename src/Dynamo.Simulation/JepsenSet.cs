@@ -11,22 +11,15 @@ namespace Dynamo.Simulation;
 /// which loses most of them.
 /// Source: Kingsbury, "Call me maybe: Riak" (2013).
 /// </remarks>
-internal sealed class JepsenSet
+internal sealed class JepsenSet(SimulationEnvironment environment, Mutant? mutant, Trace trace, string bucket)
 {
     // As in Jepsen, clients contend for the key constantly.
     private const long LongestPause = Second / 200;
-    private readonly Simulator _simulator;
-    private readonly Prng _random;
-    private readonly Key _key;
+    private readonly Simulator _simulator = new(environment, mutant, trace);
+    private readonly Prng _random = new(environment.Seed ^ 0x5E7);
+    private readonly Key _key = Key.Of(bucket, "set");
     private readonly SortedSet<int> _acknowledged = [];
     private int _begun, _inFlight;
-
-    private JepsenSet(SimulationEnvironment environment, Mutant? mutant, Trace trace, string bucket)
-    {
-        _simulator = new Simulator(environment, mutant, trace);
-        _random = new Prng(environment.Seed ^ 0x5E7);
-        _key = Key.Of(bucket, "set");
-    }
 
     /// <summary>Runs the test with siblings, then with last-write-wins.</summary>
     public static SimulationReport Run(SimulationEnvironment generated, Mutant? mutant, TextWriter? output)
@@ -119,8 +112,7 @@ internal sealed class JepsenSet
     {
         _inFlight--;
         if (outcome is Stored) _acknowledged.Add(number);
-        if (_simulator.Trace.Tells)
-            _simulator.Trace.WriteLine(_simulator.Now, node.Name.Name, $"add {number}: {TraceFormatter.Of(outcome)}");
+        if (_simulator.Trace.Tells) _simulator.Log(node.Name.Name, $"add {number}: {TraceFormatter.Of(outcome)}");
         _simulator.After(1 + _random.Below((int)LongestPause), () => Add(node));
     }
 

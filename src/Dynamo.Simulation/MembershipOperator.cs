@@ -148,7 +148,7 @@ internal sealed class MembershipOperator(Simulator simulator, Func<SimulatedNode
         var description = "";
         var error = simulator.Change(at, now => Capture(change(new ChangeOrigin(at.Name, "simulated", now))), force);
         if (simulator.Trace.Tells)
-            simulator.Trace.WriteLine(simulator.Now, at.Name.Name, error is null ? $"commits: {description}" : $"rejects: {error}");
+            simulator.Log(at.Name.Name, error is null ? $"commits: {description}" : $"rejects: {error}");
         return error is null;
 
         MembershipChange Capture(MembershipChange change)
@@ -165,13 +165,13 @@ internal sealed class MembershipOperator(Simulator simulator, Func<SimulatedNode
         var error = simulator.ChangeAll(
             at, now => changes = [.. nodes.Select(node => change(node, new(at.Name, "simulated", now)))], force: false);
         var result = error is null ? $"commits: {string.Join("; ", changes.AsEnumerable())}" : $"rejects: {error}";
-        simulator.Trace.WriteLine(simulator.Now, at.Name.Name, result);
+        simulator.Log(at.Name.Name, result);
         return error is null;
     }
 
     private void FailPermanently(SimulatedNode dead)
     {
-        if (simulator.Trace.Tells) simulator.Trace.WriteLine(simulator.Now, dead.Name.Name, "fails permanently and loses its disk");
+        if (simulator.Trace.Tells) simulator.Log(dead.Name.Name, "fails permanently and loses its disk");
         _departing.Add(dead.Name);
         _pending++;
         simulator.FailPermanently(dead);
@@ -206,7 +206,7 @@ internal sealed class MembershipOperator(Simulator simulator, Func<SimulatedNode
             return;
         }
 
-        if (simulator.Trace.Tells) simulator.Trace.WriteLine(simulator.Now, leaving.Name.Name, "has left, and is stopped");
+        if (simulator.Trace.Tells) simulator.Log(leaving.Name.Name, "has left, and is stopped");
         simulator.Kill(leaving);
         leaving.IsGone = true;
         _pending--;

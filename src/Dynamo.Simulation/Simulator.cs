@@ -132,6 +132,9 @@ internal sealed partial class Simulator
         new SimulatedVerdicts(this, OnVerdict).Start();
     }
 
+    /// <summary>Writes a line of the trace at the current time.</summary>
+    public void Log(string source, string text) => Trace.WriteLine(Now, source, text);
+
     /// <summary>Schedules an action <paramref name="after"/> virtual microseconds from now.</summary>
     public void After(long after, Action action) =>
         _events.Add(Now + after, new SimulatedEvent(EventKind.Call, -1, -1, 0, action));
@@ -240,7 +243,7 @@ internal sealed partial class Simulator
             Scheduler = _mailboxes.Next,
             Loopback = message => SendToSelf(node, message),
         };
-        if (Trace.Tells && Now > 0) Trace.WriteLine(Now, node.Name.Name, "starts");
+        if (Trace.Tells && Now > 0) Log(node.Name.Name, "starts");
         Step(node, static (machine, now, effects) => machine.Start(now, effects));
         node.Layer = CreateLayer?.Invoke(node);
     }
@@ -297,7 +300,7 @@ internal sealed partial class Simulator
 
     private void OnVerdict(SimulatedNode node, NodeId peer, PeerVerdict verdict)
     {
-        if (Trace.Tells) Trace.WriteLine(Now, node.Name.Name, $"receives Akka.Cluster's verdict on {peer}: {verdict}");
+        if (Trace.Tells) Log(node.Name.Name, $"receives Akka.Cluster's verdict on {peer}: {verdict}");
         Step(node, (machine, now, effects) => machine.OnVerdict(peer, verdict, now, effects));
     }
 
@@ -372,7 +375,8 @@ internal sealed partial class Simulator
     {
         var message = SimulatedWire.Decode(bytes);
         Trace.AddToHash(Now, EventKind.Deliver, (node.Index << 16) + from, Trace.Digest(message));
-        if (Trace.Tells && TraceFormatter.Of(message) is { } description) Trace.WriteLine(Now, node.Name.Name, $"receives from {_nodes[from].Name}: {description}");
+        if (Trace.Tells && TraceFormatter.Of(message) is { } description)
+            Log(node.Name.Name, $"receives from {_nodes[from].Name}: {description}");
         if (node.Layer is { } layer && message.Describe().Destination == MessageRoom.Telemetry)
             layer.OnMessage(_nodes[from].Name, message);
         else Step(node, _nodes[from].Name, message);
@@ -396,7 +400,7 @@ internal sealed partial class Simulator
     // A read error aborts the step. The input is lost, but the effects emitted before the error still apply.
     private void TraceReadFailure(SimulatedNode node, StoreFailedException fault)
     {
-        if (Trace.Tells) Trace.WriteLine(Now, node.Name.Name, $"fails a step: {fault.Message}");
+        if (Trace.Tells) Log(node.Name.Name, $"fails a step: {fault.Message}");
     }
 
     private void Step(SimulatedNode node, Action<DynamoNode, Instant, Effects> input)
@@ -460,7 +464,7 @@ internal sealed partial class Simulator
                 node.Layer?.OnGroupForced();
                 break;
             case Effect.Observe observe when Trace.Tells && TraceFormatter.Of(observe.Observation) is { } observed:
-                Trace.WriteLine(Now, node.Name.Name, observed);
+                Log(node.Name.Name, observed);
                 break;
         }
     }
@@ -501,7 +505,7 @@ internal sealed partial class Simulator
         OnSend?.Invoke(node.Name, node.Name, message);
         if (message is VectorStep step && DeferVectorStep is not null) return Defer(node, step);
         if (Trace.Tells && message is ConsistentCall or ConsistentReply)
-            Trace.WriteLine(Now, node.Name.Name, $"sends to itself: {TraceFormatter.Of(message)}");
+            Log(node.Name.Name, $"sends to itself: {TraceFormatter.Of(message)}");
         return _mutant is null ? message : _mutant.OnLocalSend(node.Name, message);
     }
 
@@ -526,7 +530,7 @@ internal sealed partial class Simulator
     private void Write(SimulatedNode node, Effect.Write write)
     {
         foreach (var change in Trace.Tells ? write.Changes : [])
-            if (TraceFormatter.Of(change) is { } written) Trace.WriteLine(Now, node.Name.Name, written);
+            if (TraceFormatter.Of(change) is { } written) Log(node.Name.Name, written);
         if (RecordsDisks) Recorder.WriteQueued(node, write.Changes, Now);
         node.Disk.Enqueue(write.Id, write.Changes);
         if (_mutant?.ReportsDurableEarly == true)

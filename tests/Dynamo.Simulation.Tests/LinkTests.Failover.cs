@@ -30,12 +30,12 @@ public sealed partial class LinkTests
     public void Writes_that_a_crashed_sender_had_queued_are_sent_by_the_next_owner()
     {
         LinkWithDefaults();
-        _interceptor.Drops = static message => message is ForwardMerge;
+        _interceptor.Loses = static message => message is ForwardMerge;
         var keys = PutMany("queued");
         _local.Run(Second);
         _local.Kill(_local.Nodes[0]);
         // Without Merkle trees, only the standby owner knows of these keys.
-        _interceptor.Drops = static message => message is TreeGet;
+        _interceptor.Loses = static message => message is TreeGet;
         _local.Run(2 * Second);
         Assert.Empty(NotReplicated(keys));
     }
@@ -44,11 +44,11 @@ public sealed partial class LinkTests
     public void An_old_backlog_of_a_crashed_sender_is_found_as_soon_as_the_node_is_unreachable()
     {
         LinkWithDefaults();
-        _interceptor.Drops = static message => message is ForwardMerge;
+        _interceptor.Loses = static message => message is ForwardMerge;
         var keys = PutMany("backlog");
         _local.Run(20 * Second);
         _local.Kill(_local.Nodes[0]);
-        _interceptor.Drops = static _ => false;
+        _interceptor.Loses = static _ => false;
         _local.Run(15 * Second);
         Assert.Empty(NotReplicated(keys));
     }
@@ -93,13 +93,13 @@ public sealed partial class LinkTests
         _local.Kill(last);
         last.Disk.Durable.SetRecord(partition, hidden, record);
         _local.Start(last);
-        _interceptor.Drops = static message => message is ForwardMerge;
+        _interceptor.Loses = static message => message is ForwardMerge;
         _local.Run(10 * Second);
 
         Assert.All(Barriers(start: true), static state => Assert.Equal(LinkBarrierState.Running, state));
         _local.Run(5 * Second);
         Assert.Equal(LinkBarrierState.Running, _local.LinkBarrier(last, start: false)!.State);
-        _interceptor.Drops = static _ => false;
+        _interceptor.Loses = static _ => false;
         for (var round = 0; !IsBarrierComplete(); round++)
         {
             Assert.InRange(round, 0, 2_000);
@@ -133,7 +133,7 @@ public sealed partial class LinkTests
     public void A_barrier_is_cancelled_when_it_can_no_longer_verify_everything(string fault, string reason)
     {
         LinkWithDefaults();
-        _interceptor.Drops = static message => message is ForwardMerge;
+        _interceptor.Loses = static message => message is ForwardMerge;
         PutMany("pending");
         Barriers(start: true);
         if (fault == "local node") _local.Kill(_local.Nodes[0]);

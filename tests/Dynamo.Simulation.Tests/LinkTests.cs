@@ -211,14 +211,14 @@ public sealed partial class LinkTests
     public void Replication_lag_is_measured_from_the_write_regardless_of_retries()
     {
         Link(1);
-        _interceptor.Drops = static message => message is ForwardMerge;
+        _interceptor.Loses = static message => message is ForwardMerge;
         Put(_local, "milk");
         _local.Run(45 * Second);
         Assert.InRange(Behind(_local).TotalSeconds, 44, 46);
         Assert.Null(Change(_local, at => Linking(_remote, "west", 1, at, isPaused: true)));
         _local.Run(45 * Second);
         Assert.InRange(Behind(_local).TotalSeconds, 89, 91);
-        _interceptor.Drops = static _ => false;
+        _interceptor.Loses = static _ => false;
         Assert.Null(Change(_local, at => Linking(_remote, "west", 1, at)));
         _local.Run(20 * Second);
         Assert.Equal(["milk"], Texts(Get(_remote)));
@@ -238,12 +238,12 @@ public sealed partial class LinkTests
         for (var i = 0; i < Values; i++) Put(_local, new string('x', Length), key: Key.Of("carts", $"k{i}"));
         _interceptor.Captures = static message => message is ForwardMerge;
         // Without a rate limit, the replies provide backpressure.
-        _interceptor.Drops = message => bytesPerSecond == 0 && message is ForwardReply;
+        _interceptor.Loses = message => bytesPerSecond == 0 && message is ForwardReply;
         (_local.LinkCutUntil, _remote.LinkCutUntil) = (0, 0);
         _local.Run(seconds * Second);
         var max = bytesPerSecond == 0 ? NodeSettings.BackgroundBytes : bytesPerSecond * (seconds + 1);
         Assert.All(_local.Nodes, node => Assert.InRange(_interceptor.Captured.Count(kept => kept.From == node.Name) * Length, max / 2, max + Length));
-        _interceptor.Drops = static _ => false;
+        _interceptor.Loses = static _ => false;
         _local.Run(200 * Second);
         for (var i = 0; i < Values; i++) Assert.IsType<Found>(Get(_remote, Key.Of("carts", $"k{i}")));
         if (bytesPerSecond > 0) Assert.Equal(Values, _interceptor.Captured.Count);
@@ -429,14 +429,14 @@ public sealed partial class LinkTests
     {
         public Func<Message, bool> Captures { get; set; } = static _ => false;
 
-        public Func<Message, bool> Drops { get; set; } = static _ => false;
+        public Func<Message, bool> Loses { get; set; } = static _ => false;
 
         public List<(NodeId From, Message Message)> Captured { get; } = [];
 
         public override Message? OnRemoteSend(NodeId from, Message message)
         {
             if (Captures(message)) Captured.Add((from, message));
-            return Drops(message) ? null : message;
+            return Loses(message) ? null : message;
         }
     }
 }

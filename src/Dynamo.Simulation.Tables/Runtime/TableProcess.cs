@@ -84,7 +84,7 @@ internal sealed class TableProcess : INodeLayer, ILogger
     void ILogger.Log<TState>(
         LogLevel logLevel, EventId eventId, TState state, Exception? exception,
         Func<TState, Exception?, string> formatter) =>
-        Simulator.Trace.WriteLine(Simulator.Now, _node.Name.Name, $"logs: {formatter(state, exception)}");
+        Simulator.Log(_node.Name.Name, $"logs: {formatter(state, exception)}");
 
     private async Task Serve(ApiOperation operation, byte[] body, TaskCompletionSource<ApiResponse> call)
     {

@@ -24,9 +24,8 @@ internal static class VectorMutants
 
     private sealed class OneVoter : Mutant
     {
-        public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(
-            NodeId from, NodeId to, Message message) =>
-            [(from, to, message is VectorsReply reply ? reply with { Candidates = [] } : message)];
+        protected override Message Alter(NodeId from, NodeId to, Message message) =>
+            message is VectorsReply reply ? reply with { Candidates = [] } : message;
     }
 
     private sealed class TrustCandidate : TableMutant

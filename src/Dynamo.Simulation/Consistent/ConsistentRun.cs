@@ -1,4 +1,3 @@
-using Dynamo.Core;
 using Dynamo.Simulation.Linearizability;
 
 namespace Dynamo.Simulation;

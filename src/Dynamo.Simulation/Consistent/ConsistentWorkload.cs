@@ -105,7 +105,7 @@ internal sealed class ConsistentWorkload
         _inFlight++;
         var (wasRefused, hasEnded) = (node.Machine is null, false);
         if (_simulator.Trace.Tells)
-            _simulator.Trace.WriteLine(_simulator.Now, client, $"{operation.Action} {operation.Id} of {operation.Key} at {node.Name}");
+            _simulator.Log(client, $"{operation.Action} {operation.Id} of {operation.Key} at {node.Name}");
         _simulator.Request(node, RequestOf(operation, context), outcome =>
         {
             if (hasEnded) return;
@@ -114,7 +114,8 @@ internal sealed class ConsistentWorkload
             var result = wasRefused ? operation with { Outcome = RegisterOutcome.NotApplied } : ResultOf(operation, outcome);
             _history[(int)operation.Id - 1] = result = result with { Ended = _simulator.Now };
             if (_simulator.Trace.Tells)
-                _simulator.Trace.WriteLine(_simulator.Now, client, $"{result}{(result.Outcome == RegisterOutcome.Ok ? "" : $" {outcome?.Sentence}")}");
+                _simulator.Log(client, result.Outcome == RegisterOutcome.Ok ? $"{result}"
+                    : $"{result} {outcome?.Sentence}");
             done(result, outcome);
         });
     }

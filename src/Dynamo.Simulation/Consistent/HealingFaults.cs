@@ -74,7 +74,7 @@ internal sealed class HealingFaults(Simulator simulator)
             if (peers.Where(view.IsReachable).ToList() is not [var sender, ..]) continue;
             hasEffect |= peers.Any(peer => set.IsOut(peer) && !view.IsReachable(peer));
             var names = set.Members.Select(static m => m.IsReturning ? $"{m.Node} (returning)" : m.Node.Name);
-            simulator.Trace.WriteLine(simulator.Now, node.Name.Name, $"gets the out set [{string.Join(", ", names)}]");
+            simulator.Log(node.Name.Name, $"gets the out set [{string.Join(", ", names)}]");
             simulator.Send(simulator.NodeOf(sender), node.Name, new HealingGossip(RequestId.None, set, default));
         }
 

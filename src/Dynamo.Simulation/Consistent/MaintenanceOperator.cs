@@ -65,8 +65,8 @@ internal sealed class MaintenanceOperator(Simulator simulator)
 
     private void Stop(SimulatedNode node, bool replacesDisk)
     {
-        simulator.Trace.WriteLine(
-            simulator.Now, node.Name.Name, replacesDisk ? "gets a new disk from the operator" : "is restarted by the operator");
+        simulator.Log(
+            node.Name.Name, replacesDisk ? "gets a new disk from the operator" : "is restarted by the operator");
         if (replacesDisk && node.Machine is not null)
         {
             simulator.Invariants?.OnReplacingDisk(node);

@@ -35,7 +35,7 @@ internal sealed class MajorityFailure(Simulator simulator)
         {
             SimulatedNode[] members = [.. simulator.Members];
             var at = members[_random.Below(members.Length)];
-            WriteTrace(at, "is asked to accept the loss");
+            simulator.Log(at.Name.Name, "is asked to accept the loss");
             outcome = null;
             simulator.Request(at, new AcceptLossRequest(ConsistentWorkload.BucketType), result => outcome = result);
             simulator.Run(LivenessLimit, () => outcome is not null);
@@ -49,7 +49,7 @@ internal sealed class MajorityFailure(Simulator simulator)
 
     private void Wipe(SimulatedNode node)
     {
-        WriteTrace(node, "loses its disk, as one of a majority");
+        simulator.Log(node.Name.Name, "loses its disk, as one of a majority");
         simulator.Kill(node, wipe: true);
         simulator.After(Second, () => simulator.Start(node));
     }
@@ -57,7 +57,7 @@ internal sealed class MajorityFailure(Simulator simulator)
     // A whole-cluster restore keeps the rows and the groups' state, but gives every node a new voter id.
     private void RestoreWholeStore(SimulatedNode node)
     {
-        WriteTrace(node, "is restored with the whole cluster");
+        simulator.Log(node.Name.Name, "is restored with the whole cluster");
         simulator.Kill(node);
         node.Disk.Initialize([new StoreChange.PutCell(VoterIdentity.MetadataName, default)]);
         simulator.After(Second, () => simulator.Start(node));
@@ -67,7 +67,7 @@ internal sealed class MajorityFailure(Simulator simulator)
     {
         foreach (var victim in victims)
         {
-            WriteTrace(victim, "fails permanently, as one of a majority");
+            simulator.Log(victim.Name.Name, "fails permanently, as one of a majority");
             simulator.FailPermanently(victim);
         }
 
@@ -76,6 +76,4 @@ internal sealed class MajorityFailure(Simulator simulator)
                 at, now => new MembershipChange.Remove(victim.Name, new ChangeOrigin(at.Name, "simulated", now)), force: true) is null))
             && simulator.Poll(() => simulator.HasOneRing);
     }
-
-    private void WriteTrace(SimulatedNode node, string text) => simulator.Trace.WriteLine(simulator.Now, node.Name.Name, text);
 }

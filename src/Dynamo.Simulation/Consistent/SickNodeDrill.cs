@@ -67,7 +67,7 @@ internal sealed class SickNodeDrill(Simulator simulator, Action runLoad)
 
     private void Inject(SimulatedNode node, Fault fault)
     {
-        simulator.Trace.WriteLine(simulator.Now, node.Name.Name, $"gets the fault {fault}");
+        simulator.Log(node.Name.Name, $"gets the fault {fault}");
         _brokenSince[node] = simulator.Now;
         node.IsDiskHanging = fault == Fault.HangingDisk;
         node.FullDisk = fault == Fault.FullDisk ? DiskFullness.FailsWrites
@@ -94,7 +94,7 @@ internal sealed class SickNodeDrill(Simulator simulator, Action runLoad)
     private string? BringBack(SimulatedNode node, Return comeback)
     {
         if (comeback == Return.Never) return null;
-        simulator.Trace.WriteLine(simulator.Now, node.Name.Name, $"returns: {comeback}");
+        simulator.Log(node.Name.Name, $"returns: {comeback}");
         var fault = comeback == Return.DiesWhileCopying ? Fault.Death : Fault.FullDisk;
         if (comeback == Return.WithoutRoom) node.Disk.Capacity = _random.Below(1 + (int)node.Disk.UsedBytes);
         else _onRole = (copying, role) =>

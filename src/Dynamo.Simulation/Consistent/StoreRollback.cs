@@ -39,7 +39,7 @@ internal sealed class StoreRollback(Simulator simulator, Func<SimulatedNode, boo
     public void TakeSnapshot(SimulatedNode node)
     {
         if (!_isEnabled) return;
-        simulator.Trace.WriteLine(simulator.Now, node.Name.Name, "has a snapshot of its disk taken");
+        simulator.Log(node.Name.Name, "has a snapshot of its disk taken");
         _snapshots[node.Name] = node.Disk.Durable.Clone();
     }
 
@@ -67,7 +67,7 @@ internal sealed class StoreRollback(Simulator simulator, Func<SimulatedNode, boo
 
     private void RollBack(SimulatedNode node, StoreImage snapshot)
     {
-        simulator.Trace.WriteLine(simulator.Now, node.Name.Name, "is rolled back to its snapshot");
+        simulator.Log(node.Name.Name, "is rolled back to its snapshot");
         simulator.Kill(node);
         node.Restoring = null;
         node.Disk.Replace(snapshot.Clone());

@@ -29,8 +29,8 @@ internal sealed partial class SimulatedDisk : INodeStore, IRowRebuilder, IRowCac
     private readonly Mutant? _mutant;
     private readonly List<DiskWrite> _waiting = [];
 
-    // Changes that a false sync reported as durable, with the previous contents of their rows.
-    private readonly List<(StoreChange Change, object? Before)> _volatileCache = [];
+    // Changes that a false sync reported as durable, with the actions that undo them.
+    private readonly List<(StoreChange Change, Action Undo)> _volatileCache = [];
     private readonly HintOverlay _hints = new();
     private StoreImage _image = new();
     private int _inFlight, _failures;
@@ -127,7 +127,7 @@ internal sealed partial class SimulatedDisk : INodeStore, IRowRebuilder, IRowCac
 
     private void Apply(StoreChange change)
     {
-        if (FakesSyncs) _volatileCache.Add((change, _image.Before(change)));
+        if (FakesSyncs) _volatileCache.Add((change, _image.UndoOf(change)));
         _image.Apply(change);
     }
 
@@ -369,7 +369,8 @@ internal sealed partial class SimulatedDisk : INodeStore, IRowRebuilder, IRowCac
         if (_volatileCache.Count > 0)
         {
             var kept = random.Below(_volatileCache.Count + 1);
-            for (var i = _volatileCache.Count - 1; i >= kept; i--) Undo(_volatileCache[i].Change, _volatileCache[i].Before, lost);
+            for (var i = _volatileCache.Count - 1; i >= kept; i--)
+                Undo(_volatileCache[i].Change, _volatileCache[i].Undo, lost);
             _volatileCache.Clear();
         }
 
@@ -477,13 +478,13 @@ internal sealed partial class SimulatedDisk : INodeStore, IRowRebuilder, IRowCac
         }
     }
 
-    private void Undo(StoreChange change, object? before, List<(Key, VersionVector, bool)> lost)
+    private void Undo(StoreChange change, Action undo, List<(Key, VersionVector, bool)> lost)
     {
         if (change is StoreChange.PutRecord put && _image.Record(put.Partition, put.Key) is { } record)
             lost.Add((put.Key, record.Record.Clock, true));
         else if (change is StoreChange.PutHint { Hint: var hinted } && _image.Hint(hinted.Owner, hinted.Key) is { } hint)
             lost.Add((hinted.Key, hint.Stored.Record.Clock, true));
-        _image.Restore(change, before);
+        undo();
     }
 }
 

@@ -61,49 +61,19 @@ internal sealed class StoreImage
         return copy;
     }
 
-    /// <summary>Returns the current contents of the row that a change affects, for <see cref="Restore"/>.</summary>
-    public object? Before(StoreChange change) => change switch
+    /// <summary>Returns an action that restores what a change is about to overwrite.</summary>
+    public Action UndoOf(StoreChange change) => change switch
     {
-        StoreChange.PutRecord put => Record(put.Partition, put.Key),
-        StoreChange.RemoveRecord remove => Record(remove.Partition, remove.Key),
-        StoreChange.PutHint put => Hint(put.Hint.Owner, put.Hint.Key),
-        StoreChange.RemoveHint remove => Hint(remove.Owner, remove.Key),
-        StoreChange.PutLease put => Lease(put.Partition),
-        StoreChange.PutCell put => Cell(put.Name),
+        StoreChange.PutRecord put => UndoOfRecord(put.Partition, put.Key),
+        StoreChange.RemoveRecord remove => UndoOfRecord(remove.Partition, remove.Key),
+        StoreChange.PutHint put => UndoOfHint(put.Hint.Owner, put.Hint.Key),
+        StoreChange.RemoveHint remove => UndoOfHint(remove.Owner, remove.Key),
+        StoreChange.PutLease put when Lease(put.Partition) is { } lease => () => _leases[put.Partition] = lease,
+        StoreChange.PutLease put => () => ForgetLease(put.Partition),
+        StoreChange.PutCell put when Cell(put.Name) is { } bytes => () => _cells[put.Name] = bytes,
+        StoreChange.PutCell put => () => _cells.Remove(put.Name),
         _ => throw new UnreachableException($"Unknown change {change.GetType().Name}."),
     };
-
-    /// <summary>Undoes a change, given the result of <see cref="Before"/>.</summary>
-    public void Restore(StoreChange change, object? before)
-    {
-        switch (change)
-        {
-            case StoreChange.PutRecord put:
-                SetRecord(put.Partition, put.Key, (StoredRecord?)before);
-                break;
-            case StoreChange.RemoveRecord remove:
-                SetRecord(remove.Partition, remove.Key, (StoredRecord?)before);
-                break;
-            case StoreChange.PutHint put:
-                SetHint(put.Hint.Owner, put.Hint.Key, (Hint?)before);
-                break;
-            case StoreChange.RemoveHint remove:
-                SetHint(remove.Owner, remove.Key, (Hint?)before);
-                break;
-            case StoreChange.PutLease put when before is GenerationLease lease:
-                _leases[put.Partition] = lease;
-                break;
-            case StoreChange.PutLease put:
-                _leases.Remove(put.Partition);
-                break;
-            case StoreChange.PutCell put when before is ReadOnlyMemory<byte> bytes:
-                _cells[put.Name] = bytes;
-                break;
-            case StoreChange.PutCell put:
-                _cells.Remove(put.Name);
-                break;
-        }
-    }
 
     public void Apply(StoreChange change)
     {
@@ -137,6 +107,18 @@ internal sealed class StoreImage
     public void SetHint(NodeId owner, Key key, Hint? hint) => Set(_hints, owner, key, hint);
 
     public void ForgetLease(PartitionId partition) => _leases.Remove(partition);
+
+    private Action UndoOfRecord(PartitionId partition, Key key)
+    {
+        var row = Record(partition, key);
+        return () => SetRecord(partition, key, row);
+    }
+
+    private Action UndoOfHint(NodeId owner, Key key)
+    {
+        var hint = Hint(owner, key);
+        return () => SetHint(owner, key, hint);
+    }
 
     // A table exists only while it has rows.
     private static void Set<TId, T>(SortedDictionary<TId, Rows<T>> tables, TId id, Key key, T? row)

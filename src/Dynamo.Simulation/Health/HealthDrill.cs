@@ -44,7 +44,7 @@ internal sealed class HealthDrill(Simulator simulator, Verdict verdict)
         do _partition = new PartitionId(_random.Below(simulator.Ring.PartitionCount));
         while (hasType && _partition == simulator.Ring.PartitionOf(TableType.CatalogKey(Bucket)));
         _owners = [.. simulator.Ring.PreferenceList(_partition, NVal).Select(simulator.NodeOf)];
-        simulator.Trace.WriteLine(simulator.Now, Subject.Name.Name, $"is the subject of a drill: {fault}");
+        simulator.Log(Subject.Name.Name, $"is the subject of a drill: {fault}");
 
         // A few keys would otherwise be fetched between two surveys.
         var delay = simulator.ExtraDelay;

@@ -31,7 +31,7 @@ internal sealed class StatusDrill(Simulator simulator, Verdict verdict)
             return;
         }
 
-        simulator.Trace.WriteLine(simulator.Now, at.Name.Name, $"reports the status after a fault: {fault} of {count}");
+        simulator.Log(at.Name.Name, $"reports the status after a fault: {fault} of {count}");
         if (fault == Fault.RingChange) ChangeRing(at, victims[0], members.Count);
         else victims.ForEach(victim => Inject(fault, victim));
         for (var round = 0; round < Rounds && verdict.IsClean; round++)

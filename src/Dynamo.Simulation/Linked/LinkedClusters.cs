@@ -94,7 +94,8 @@ internal sealed class LinkedClusters
         var direction = _random.Below(3);
         if (direction != 1) _local.LinkCutUntil = until;
         if (direction != 2) _remote.LinkCutUntil = until;
-        if (_local.Trace.Tells) _local.Trace.WriteLine(_local.Now, "", $"the link is cut {(direction == 0 ? "both ways" : "one way")} until {until / 1e6:F3}");
+        if (_local.Trace.Tells)
+            _local.Log("", $"the link is cut {(direction == 0 ? "both ways" : "one way")} until {until / 1e6:F3}");
         ScheduleCut();
     });
 }

@@ -201,7 +201,7 @@ internal sealed class LinkedWorkload
     private void Send(Simulator cluster, SimulatedNode node, Operation operation, ClientRequest request, Action ended)
     {
         _inFlight++;
-        if (cluster.Trace.Tells) cluster.Trace.WriteLine(cluster.Now, operation.Client, $"{operation} at {node.Name}");
+        if (cluster.Trace.Tells) cluster.Log(operation.Client, $"{operation} at {node.Name}");
         cluster.Request(node, request, outcome =>
         {
             if (operation.Ended is not null) return;
@@ -212,7 +212,7 @@ internal sealed class LinkedWorkload
             operation.FastestClock = Math.Max(_local.Clocks.Fastest, _remote.Clocks.Fastest);
             operation.Shown = outcome switch { Found found => found.Siblings, Stored stored => stored.Siblings, _ => [] };
             if (WorkloadClient.TokenOf(outcome) is { IsEmpty: false } token) _contexts[operation.Key].Add(token.ToArray());
-            if (cluster.Trace.Tells) cluster.Trace.WriteLine(cluster.Now, operation.Client, $"{operation.Id}: {TraceFormatter.Of(outcome)}");
+            if (cluster.Trace.Tells) cluster.Log(operation.Client, $"{operation.Id}: {TraceFormatter.Of(outcome)}");
             ended();
         });
     }
@@ -232,7 +232,8 @@ internal sealed class LinkedWorkload
     {
         data.Operations.Add(operation);
         _inFlight++;
-        if (cluster.Trace.Tells) cluster.Trace.WriteLine(cluster.Now, operation.Client, $"{operation.Id} of {data.Key.ToPlain()}: {TraceFormatter.Of(operation)} at {node.Name}");
+        if (cluster.Trace.Tells) cluster.Log(operation.Client,
+            $"{operation.Id} of {data.Key.ToPlain()}: {TraceFormatter.Of(operation)} at {node.Name}");
         cluster.Request(node, request, outcome =>
         {
             if (operation.Ended is not null) return;

@@ -82,7 +82,8 @@ internal sealed partial class Simulator
         }
 
         var message = SimulatedWire.Decode(bytes);
-        if (Trace.Tells && TraceFormatter.Of(message) is { } description) Trace.WriteLine(Now, node.Name.Name, $"receives from remote {from}: {description}");
+        if (Trace.Tells && TraceFormatter.Of(message) is { } description)
+            Log(node.Name.Name, $"receives from remote {from}: {description}");
         Step(node, (machine, now, effects) => machine.OnMessage(link, from, message, now, effects));
     }
 }

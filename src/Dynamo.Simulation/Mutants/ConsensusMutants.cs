@@ -8,19 +8,6 @@ internal abstract class ConsensusMutant : Mutant
     /// <summary>The run, which is set before any consensus message is sent.</summary>
     public Simulator Simulator { protected get; set; } = null!;
 
-    public sealed override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
-        Drops(to, message) ? []
-        : Answer(from, to, message) is { } reply ? [(to, from, reply)]
-        : [(from, to, Alter(from, to, message))];
-
-    protected virtual bool Drops(NodeId to, Message message) => false;
-
-    /// <summary>Returns the receiver's faulty response, or null to deliver the message to it.</summary>
-    protected virtual Message? Answer(NodeId from, NodeId to, Message message) => null;
-
-    /// <summary>Returns the message to deliver.</summary>
-    protected virtual Message Alter(NodeId from, NodeId to, Message message) => message;
-
     protected static PaxosReply Grant(RequestId id, Ballot accepted) =>
         new(id, Vote.Granted, accepted, accepted, Record.Empty);
 

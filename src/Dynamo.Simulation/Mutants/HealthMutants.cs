@@ -55,12 +55,9 @@ internal static class HealthMutants
     {
         private bool _isRaised;
 
-        public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(
-            NodeId from, NodeId to, Message message) => [(from, to, Alter(message))];
+        public override Message OnLocalSend(NodeId node, Message message) => Alter(node, node, message);
 
-        public override Message OnLocalSend(NodeId node, Message message) => Alter(message);
-
-        private Message Alter(Message message)
+        protected override Message Alter(NodeId from, NodeId to, Message message)
         {
             _isRaised |= message is PropertySync { Bucket: HealthDrill.Bucket };
             return message switch
@@ -74,9 +71,8 @@ internal static class HealthMutants
 
     private sealed class ConcealFullDisk : Mutant
     {
-        public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(
-            NodeId from, NodeId to, Message message) =>
-            message is VoterProbe probe && probe.Id == RequestId.None ? [] : [(from, to, message)];
+        protected override bool Drops(NodeId to, Message message) =>
+            message is VoterProbe probe && probe.Id == RequestId.None;
     }
 
     private sealed class ForgetGap : Mutant

@@ -41,8 +41,9 @@ internal sealed class SkipRestOfTerm : Mutant
 internal sealed class ConcealHints : Mutant
 {
     // The first key is a marker that the request was understood.
-    public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
-        [(from, to, message is ListPageReply { Keys: { Length: > 1 } keys, Rest.IsEmpty: true } reply ? reply with { Keys = keys[..1] } : message)];
+    protected override Message Alter(NodeId from, NodeId to, Message message) =>
+        message is ListPageReply { Keys: { Length: > 1 } keys, Rest.IsEmpty: true } reply
+            ? reply with { Keys = keys[..1] } : message;
 }
 
 internal sealed class IndexFirstOwner : Mutant

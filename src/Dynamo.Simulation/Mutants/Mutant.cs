@@ -20,7 +20,18 @@ internal abstract class Mutant
 
     /// <summary>Returns the messages to deliver in place of this one; none to drop it.</summary>
     public virtual IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
-        [(from, to, message)];
+        Drops(to, message) ? []
+        : Answer(from, to, message) is { } reply ? [(to, from, reply)]
+        : [(from, to, Alter(from, to, message))];
+
+    /// <summary>Returns whether the message is lost.</summary>
+    protected virtual bool Drops(NodeId to, Message message) => false;
+
+    /// <summary>Returns the receiver's faulty response, or null to deliver the message to it.</summary>
+    protected virtual Message? Answer(NodeId from, NodeId to, Message message) => null;
+
+    /// <summary>Returns the message to deliver.</summary>
+    protected virtual Message Alter(NodeId from, NodeId to, Message message) => message;
 
     /// <summary>Returns the message to deliver in place of one that a node sends to itself, or null to drop it.</summary>
     public virtual Message? OnLocalSend(NodeId node, Message message) => message;

@@ -4,8 +4,7 @@ namespace Dynamo.Simulation;
 
 internal sealed class SkipReadRepair : Mutant
 {
-    public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
-        message is ReplicaPut { Reason: PutReason.ReadRepair } ? [] : [(from, to, message)];
+    protected override bool Drops(NodeId to, Message message) => message is ReplicaPut { Reason: PutReason.ReadRepair };
 }
 
 internal sealed class DropSibling : Mutant
@@ -19,10 +18,10 @@ internal sealed class DropSibling : Mutant
 
 internal sealed class AcknowledgeUnwritten(Prng random) : Mutant
 {
-    public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
+    protected override Message? Answer(NodeId from, NodeId to, Message message) =>
         message is ReplicaPut { Reason: PutReason.Write } put && random.Chance(0.3)
-            ? [(to, from, new ReplicaPutReply(put.Id, Durable: true, WriteRefusal.None, put.IntendedFor))]
-            : [(from, to, message)];
+            ? new ReplicaPutReply(put.Id, Durable: true, WriteRefusal.None, put.IntendedFor)
+            : null;
 }
 
 internal sealed class CountRepairs : Mutant
@@ -89,8 +88,9 @@ internal sealed class ShowUnsynced : Mutant
 internal sealed class AppliedIsDurable : Mutant
 {
     // Only remote replies are altered: the coordinator's own reply never crosses the network.
-    public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
-        [(from, to, message is ReplicaPutReply { Durable: false, Refusal: WriteRefusal.None } reply ? reply with { Durable = true } : message)];
+    protected override Message Alter(NodeId from, NodeId to, Message message) =>
+        message is ReplicaPutReply { Durable: false, Refusal: WriteRefusal.None } reply
+            ? reply with { Durable = true } : message;
 }
 
 internal sealed class ConcealFailures : Mutant
@@ -105,8 +105,8 @@ internal sealed class ReuseDots : Mutant
             ? put with { Lease = put.Lease with { LeasedUpTo = 1, IsSealed = true } }
             : change)];
 
-    public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
-        [(from, to, message is LeaseReply reply ? reply with { Highest = 0, HasLooked = true } : message)];
+    protected override Message Alter(NodeId from, NodeId to, Message message) =>
+        message is LeaseReply reply ? reply with { Highest = 0, HasLooked = true } : message;
 }
 
 internal sealed class KeepGeneration : Mutant
@@ -114,8 +114,8 @@ internal sealed class KeepGeneration : Mutant
     public override GenerationLease? OnLease(SimulatedDisk disk, PartitionId partition, GenerationLease? lease) =>
         lease ?? (disk.FirstLeases.TryGetValue(partition, out var first) ? first with { LeasedUpTo = 0, IsSealed = true } : null);
 
-    public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
-        [(from, to, message is LeaseReply reply ? reply with { Highest = 0, HasLooked = true } : message)];
+    protected override Message Alter(NodeId from, NodeId to, Message message) =>
+        message is LeaseReply reply ? reply with { Highest = 0, HasLooked = true } : message;
 }
 
 internal sealed class ClaimTooMuch : Mutant
@@ -195,10 +195,10 @@ internal sealed class DropHint : Mutant
 internal sealed class ForgetHintEarly : Mutant
 {
     // Drops the hint and forges the owner's acknowledgment.
-    public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
+    protected override Message? Answer(NodeId from, NodeId to, Message message) =>
         message is ReplicaPut { Reason: PutReason.Handoff } put
-            ? [(to, from, new ReplicaPutReply(put.Id, Durable: true, WriteRefusal.None, put.IntendedFor))]
-            : [(from, to, message)];
+            ? new ReplicaPutReply(put.Id, Durable: true, WriteRefusal.None, put.IntendedFor)
+            : null;
 }
 
 internal sealed class IgnoreHintStamp : Mutant
@@ -231,14 +231,14 @@ internal sealed class MisdeliverHint : Mutant
 internal sealed class SkipAntiEntropy : Mutant
 {
     // Behaves as if the Merkle trees always matched.
-    public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
-        message is TreeGetReply or ReplicaGetReply { Id.IsSync: true } ? [] : [(from, to, message)];
+    protected override bool Drops(NodeId to, Message message) =>
+        message is TreeGetReply or ReplicaGetReply { Id.IsSync: true };
 }
 
 internal sealed class ReapOverObjections : Mutant
 {
-    public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
-        [(from, to, message is ReapReply reply ? reply with { No = [] } : message)];
+    protected override Message Alter(NodeId from, NodeId to, Message message) =>
+        message is ReapReply reply ? reply with { No = [] } : message;
 }
 
 internal sealed class FakeFence : Mutant
@@ -277,8 +277,8 @@ internal sealed class ForgetMembership : Mutant
 
 internal sealed class SkipPropertyComparison : Mutant
 {
-    public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
-        message is PropertyDigests or GossipDigest { ClusterId.Length: > 0 } ? [] : [(from, to, message)];
+    protected override bool Drops(NodeId to, Message message) =>
+        message is PropertyDigests or GossipDigest { ClusterId.Length: > 0 };
 }
 
 internal sealed class FakeRingSwitch : Mutant

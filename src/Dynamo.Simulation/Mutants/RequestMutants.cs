@@ -15,13 +15,12 @@ internal sealed class ReplaceAsDead : Mutant
 
 internal sealed class ConcealEmptiness : Mutant
 {
-    public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
-        [(from, to, message switch
-        {
-            ReplicaGetReply reply => reply with { IsUnfilled = false },
-            ListPageReply reply => reply with { IsUnfilled = false },
-            _ => message,
-        })];
+    protected override Message Alter(NodeId from, NodeId to, Message message) => message switch
+    {
+        ReplicaGetReply reply => reply with { IsUnfilled = false },
+        ListPageReply reply => reply with { IsUnfilled = false },
+        _ => message,
+    };
 }
 
 internal sealed class CountTwice(Prng random) : Mutant
@@ -63,8 +62,8 @@ internal sealed class StartFromSum : Mutant
             _ => change,
         })];
 
-    public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
-        [(from, to, message is ReplicaPut put ? put with { Record = Alter(put.Record) } : message)];
+    protected override Message Alter(NodeId from, NodeId to, Message message) =>
+        message is ReplicaPut put ? put with { Record = Alter(put.Record) } : message;
 
     private Record Alter(Record record)
     {
@@ -121,14 +120,12 @@ internal sealed class DiscardExpiredEarly : Mutant
     public override NodeSettings OnSettings(NodeSettings settings) => settings with { MaxClockSkew = TimeSpan.Zero };
 
     // Otherwise nodes would detect the excess clock skew and discard nothing.
-    public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
-        [(from, to, TrustAllClocks.WithoutSkew(message))];
+    protected override Message Alter(NodeId from, NodeId to, Message message) => TrustAllClocks.WithoutSkew(message);
 }
 
 internal sealed class TrustAllClocks : Mutant
 {
-    public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
-        [(from, to, WithoutSkew(message))];
+    protected override Message Alter(NodeId from, NodeId to, Message message) => WithoutSkew(message);
 
     internal static Message WithoutSkew(Message message) => message is ClockIs clock ? clock with { Shown = clock.Asked } : message;
 }
@@ -144,8 +141,8 @@ internal sealed class ForgetExpired : Mutant
 
 internal sealed class ExpireNever : Mutant
 {
-    public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
-        [(from, to, message is ReplicaPut put ? put with { Record = WithExpiry(put.Record, static _ => 0) } : message)];
+    protected override Message Alter(NodeId from, NodeId to, Message message) =>
+        message is ReplicaPut put ? put with { Record = WithExpiry(put.Record, static _ => 0) } : message;
 
     internal static Record WithExpiry(Record record, Func<long, long> time) => Record.TryCreate(
         record.Clock, [.. record.Siblings.Select(s => s.ExpiresAt == 0 ? s : s with { ExpiresAt = time(s.ExpiresAt) })], out var retimed)
@@ -155,8 +152,8 @@ internal sealed class ExpireNever : Mutant
 
 internal sealed class ExpireByArrival : Mutant
 {
-    public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
-        [(from, to, message is ReplicaPut put ? put with { Record = ExpireNever.WithExpiry(put.Record, static at => at + 1_000) } : message)];
+    protected override Message Alter(NodeId from, NodeId to, Message message) => message is ReplicaPut put
+        ? put with { Record = ExpireNever.WithExpiry(put.Record, static at => at + 1_000) } : message;
 }
 
 internal sealed class UncoverOlder : Mutant

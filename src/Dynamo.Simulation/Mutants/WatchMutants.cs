@@ -4,9 +4,8 @@ namespace Dynamo.Simulation;
 
 internal sealed class ConcealLogGaps : Mutant
 {
-    public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(
-        NodeId from, NodeId to, Message message) =>
-        [(from, to, message is ChangesGetReply reply ? reply with { IsGap = false } : message)];
+    protected override Message Alter(NodeId from, NodeId to, Message message) =>
+        message is ChangesGetReply reply ? reply with { IsGap = false } : message;
 }
 
 internal sealed class SkipLogBacklog : Mutant

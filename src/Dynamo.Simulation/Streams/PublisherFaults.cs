@@ -74,8 +74,7 @@ internal sealed class PublisherFaults(Simulator simulator)
     {
         if (publisher.Machine is null || simulator.Healed) return;
         var pauses = _random.Chance(0.6);
-        simulator.Trace.WriteLine(
-            simulator.Now, publisher.Name.Name, $"{(pauses ? "pauses" : "crashes")} while publishing");
+        simulator.Log(publisher.Name.Name, $"{(pauses ? "pauses" : "crashes")} while publishing");
         if (pauses)
         {
             publisher.PausedUntil = Math.Max(publisher.PausedUntil, simulator.Now + Delay());

@@ -136,8 +136,7 @@ internal sealed class StreamReaders(Simulator simulator, StreamTable table, Muta
             if (number == _archive[shard].Count) _archive[shard].Add(page);
             var read = new StreamPage(shard, number++, page.Time, [.. page.Entries.Select(RecordOf)]);
             History.Pages.Add(read);
-            if (simulator.Trace.Tells)
-                simulator.Trace.WriteLine(simulator.Now, "reader", $"{read}: {string.Join(", ", read.Records)}");
+            if (simulator.Trace.Tells) simulator.Log("reader", $"{read}: {string.Join(", ", read.Records)}");
         }
     }
 

@@ -96,7 +96,7 @@ internal sealed class StreamRun
         _writers.Start(OperationsBeforeRestart);
         _simulator.Run(_table.Random.Jitter(Second / 3));
         _writers.Stop();
-        _simulator.Trace.WriteLine(_simulator.Now, "", "all nodes lose power");
+        _simulator.Log("", "all nodes lose power");
         foreach (var node in _simulator.Nodes) _simulator.Kill(node);
         _simulator.Run(Second / 2);
         foreach (var node in _simulator.Nodes) _simulator.Start(node);

@@ -169,8 +169,7 @@ internal sealed class StreamWriters(Simulator simulator, StreamTable table)
             (write.Ended, write.Outcome) = (simulator.Now, OutcomeOf(outcome));
             ImmutableArray<Stored> results = outcome is Stored stored ? [stored] : (outcome as Committed)?.Writes ?? [];
             foreach (var (action, result) in actions.Zip(results)) action.Version = result.Version;
-            if (simulator.Trace.Tells)
-                simulator.Trace.WriteLine(simulator.Now, "writer", $"{write} {outcome?.Message}");
+            if (simulator.Trace.Tells) simulator.Log("writer", $"{write} {outcome?.Message}");
             if (write.Outcome == RegisterOutcome.NotApplied) BackOff(done);
             else done();
         });

@@ -96,8 +96,8 @@ internal sealed class CoordinatorFaults(Simulator simulator)
         {
             if (coordinator.Machine is null || simulator.Healed) return;
             var duration = _random.Delay(_random.Chance(0.75) ? RecoveryTimeout / 6 : RecoveryTimeout * 1.5);
-            simulator.Trace.WriteLine(
-                simulator.Now, coordinator.Name.Name, $"{(timing == Timing.Pause ? "pauses" : "crashes")} at the step {step}");
+            simulator.Log(
+                coordinator.Name.Name, $"{(timing == Timing.Pause ? "pauses" : "crashes")} at the step {step}");
             (timing == Timing.Pause ? _paused : _killed).Add(step);
             if (timing == Timing.Pause)
             {

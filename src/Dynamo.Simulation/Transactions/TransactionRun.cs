@@ -5,28 +5,19 @@ using Dynamo.Simulation.Serializability;
 namespace Dynamo.Simulation;
 
 /// <summary>Checks that transactions are strictly serializable under faults, and leave no unfinished work behind.</summary>
-internal sealed class TransactionRun
+internal sealed class TransactionRun(Simulator simulator)
 {
     private const int OperationsAroundLoss = 30;
 
-    private readonly Simulator _simulator;
-    private readonly ConsistentCluster _cluster;
-    private readonly TransactionWorkload _workload;
-    private readonly CoordinatorFaults _coordinators;
-    private readonly MaintenanceOperator _maintenance;
+    private readonly Simulator _simulator = simulator;
+    private readonly ConsistentCluster _cluster = new(simulator);
+    private readonly TransactionWorkload _workload = new(simulator);
+    private readonly CoordinatorFaults _coordinators = new(simulator);
+    private readonly MaintenanceOperator _maintenance = new(simulator);
 
     // The operations from a loss of a majority until the keys are overwritten are not checked.
     private int _beforeLoss = int.MaxValue, _beforeOverwrite = int.MaxValue;
     private int _unfinishedAtHealing;
-
-    private TransactionRun(Simulator simulator)
-    {
-        _simulator = simulator;
-        _cluster = new ConsistentCluster(simulator);
-        _workload = new TransactionWorkload(simulator);
-        _coordinators = new CoordinatorFaults(simulator);
-        _maintenance = new MaintenanceOperator(simulator);
-    }
 
     private IEnumerable<string> UnfinishedRows =>
         from row in _cluster.Groups.StoredRows

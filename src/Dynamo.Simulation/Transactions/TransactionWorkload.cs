@@ -83,8 +83,7 @@ internal sealed class TransactionWorkload
     public void Send(string client, SimulatedNode node, MapOperation operation, TransactionToken? token, Action<MapOperation> done)
     {
         _history.Add(operation);
-        if (_simulator.Trace.Tells)
-            _simulator.Trace.WriteLine(_simulator.Now, client, $"sends to {node.Name}: {operation} {token}");
+        if (_simulator.Trace.Tells) _simulator.Log(client, $"sends to {node.Name}: {operation} {token}");
         if (operation.Range is { IsDescending: false } && operation.Id % 2 == 0) Scan(node, operation, ScanOfItems());
         else if (operation.Range is { } range) ReadPage(node, operation, TransactionKeys.RangeOf(range));
         else Request(node, _requests.RequestOf(operation, token), outcome => End(_requests.ResultOf(operation, outcome), outcome));
@@ -120,7 +119,7 @@ internal sealed class TransactionWorkload
         void End(MapOperation result, Outcome? outcome)
         {
             _history[(int)result.Id - 1] = result = result with { Ended = _simulator.Now };
-            if (_simulator.Trace.Tells) _simulator.Trace.WriteLine(_simulator.Now, client, $"{result} {outcome?.Sentence}");
+            if (_simulator.Trace.Tells) _simulator.Log(client, $"{result} {outcome?.Sentence}");
             done(result);
         }
     }

@@ -36,27 +36,21 @@ internal sealed class CounterWorkload
 
     public void Start()
     {
+        // The clients think longer than in the other workloads, so that the few increments span the whole run.
+        var loop = new ClientLoop(_simulator, _random, think: 6, () => _simulator.ClientTargets);
         foreach (var key in _keys)
         {
             for (var i = 0; i < ClientsPerKey; i++)
             {
                 var client = $"n{_keys.IndexOf(key)}c{i + 1}";
-                _simulator.After(ThinkTime(), () => NextOperation(client, key));
+                loop.Start(() => _begun[key] >= MaxIncrements, (nodes, next) => Operate(client, key, nodes, next));
             }
         }
     }
 
-    private void NextOperation(string client, Key key)
+    private void Operate(string client, Key key, IReadOnlyList<SimulatedNode> candidates, Action ended)
     {
         var earlierIncrements = _begun[key];
-        if (earlierIncrements >= MaxIncrements) return;
-        var candidates = _simulator.ClientTargets;
-        if (candidates.Count == 0)
-        {
-            _simulator.After(ThinkTime(), () => NextOperation(client, key));
-            return;
-        }
-
         var node = candidates[_random.Below(candidates.Count)];
         var isRead = _random.Chance(0.3);
         if (!isRead) _begun[key]++;
@@ -75,19 +69,15 @@ internal sealed class CounterWorkload
         _simulator.Recorder.History.Add(operation);
         _inFlight++;
         if (_simulator.Trace.Tells)
-            _simulator.Trace.WriteLine(
-                _simulator.Now, client, $"{operation.Id}: {(isRead ? "get" : $"add {delta} to")} {key} at {node.Name}");
+            _simulator.Log(client, $"{operation.Id}: {(isRead ? "get" : $"add {delta} to")} {key} at {node.Name}");
         ClientRequest request = isRead ? new GetRequest(key, GetOptions.None) : new IncrementRequest(key, delta, options);
         _simulator.Request(node, request, outcome =>
         {
             if (operation.Ended is not null) return;
             _simulator.Recorder.Ended(operation, outcome, _simulator.Now);
             _inFlight--;
-            if (_simulator.Trace.Tells) _simulator.Trace.WriteLine(_simulator.Now, client, $"{operation.Id}: {TraceFormatter.Of(outcome)}");
-            _simulator.After(ThinkTime(), () => NextOperation(client, key));
+            if (_simulator.Trace.Tells) _simulator.Log(client, $"{operation.Id}: {TraceFormatter.Of(outcome)}");
+            ended();
         });
     }
-
-    // Longer than in the other workloads, so that the few increments span the whole run.
-    private long ThinkTime() => _random.Delay(_simulator.Environment.Think * 6);
 }

@@ -38,13 +38,16 @@ internal sealed class DataWorkload
 
     public void Start()
     {
+        // The clients think longer than in the other workloads, so that the few updates span the whole run.
+        var loop = new ClientLoop(_simulator, _random, think: 4, () => _simulator.ClientTargets);
         foreach (var (history, updates) in _objects)
         {
             for (var i = 0; i < ClientsPerKey; i++)
             {
                 // The key is named d0, d1 or d2, so its clients are named 0d1, 0d2 and so on.
                 var client = $"{history.Key.UserName[1] - '0'}d{i + 1}";
-                _simulator.After(ThinkTime(), () => NextOperation(client, history, updates, seen: null));
+                loop.Start(() => HasAllUpdates(history), (nodes, next) =>
+                    Operate(client, history, updates, nodes, next));
             }
         }
     }
@@ -79,22 +82,16 @@ internal sealed class DataWorkload
     private static bool HasAllUpdates(DataHistory history) =>
         history.Operations.Count(static o => !o.Steps.IsEmpty) >= MaxUpdates;
 
-    private void NextOperation(string client, DataHistory history, DataUpdateGenerator updates, ObservedData? seen)
+    private void Operate(
+        string client, DataHistory history, DataUpdateGenerator updates, IReadOnlyList<SimulatedNode> candidates,
+        Action ended)
     {
-        if (HasAllUpdates(history)) return;
-        var candidates = _simulator.ClientTargets;
-        if (candidates.Count == 0)
-        {
-            _simulator.After(ThinkTime(), () => NextOperation(client, history, updates, seen));
-            return;
-        }
-
         var node = candidates[_random.Below(candidates.Count)];
         var isRead = _random.Chance(0.3);
         var (update, steps) = isRead ? (null, []) : updates.Next();
         var given = isRead ? null : _random.Below(10) switch
         {
-            < 6 => seen,
+            < 6 => history.Operations.FindLast(o => o.Client == client && o.Returned is not null)?.Returned,
             6 => StaleResponse(history),
             _ => null,
         };
@@ -112,8 +109,7 @@ internal sealed class DataWorkload
         ClientRequest request = update is null
             ? new GetRequest(history.Key, RandomGetOptions())
             : update.ToRequest(history.Key, given?.Token ?? default, options);
-        Send(history, operation, node, request, () =>
-            _simulator.After(ThinkTime(), () => NextOperation(client, history, updates, operation.Returned ?? seen)));
+        Send(history, operation, node, request, ended);
     }
 
     private void Send(
@@ -157,8 +153,5 @@ internal sealed class DataWorkload
     private GetOptions RandomGetOptions() => _random.Chance(0.2) ? new GetOptions { R = QuorumSize.One } : GetOptions.None;
 
     private void WriteTrace(DataHistory history, DataOperation operation, string text) =>
-        _simulator.Trace.WriteLine(_simulator.Now, operation.Client, $"{operation.Id} of {history.Key.ToPlain()}: {text}");
-
-    // Longer than in the other workloads, so that the few updates span the whole run.
-    private long ThinkTime() => _random.Delay(_simulator.Environment.Think * 4);
+        _simulator.Log(operation.Client, $"{operation.Id} of {history.Key.ToPlain()}: {text}");
 }

@@ -70,10 +70,11 @@ internal sealed class IndexWorkload
 
     public void Start()
     {
+        var loop = new ClientLoop(_simulator, _random, think: 1, () => _simulator.ResponsiveTargets);
         for (var i = 0; i < Clients && _keys.Count > 0; i++)
         {
             var client = $"i{i + 1}";
-            _simulator.After(ThinkTime(), () => NextOperation(client));
+            loop.Start(() => _begun >= _keys.Count * OperationsPerKey, (nodes, next) => Operate(client, nodes, next));
         }
     }
 
@@ -93,16 +94,8 @@ internal sealed class IndexWorkload
         _simulator.Run(600_000_000, () => left == 0);
     }
 
-    private void NextOperation(string client)
+    private void Operate(string client, IReadOnlyList<SimulatedNode> candidates, Action next)
     {
-        if (_begun >= _keys.Count * OperationsPerKey) return;
-        var candidates = _simulator.ResponsiveTargets;
-        if (candidates.Count == 0)
-        {
-            _simulator.After(ThinkTime(), () => NextOperation(client));
-            return;
-        }
-
         _begun++;
         _inFlight++;
         var node = candidates[_random.Below(candidates.Count)];
@@ -115,7 +108,7 @@ internal sealed class IndexWorkload
         void Ended()
         {
             _inFlight--;
-            _simulator.After(ThinkTime(), () => NextOperation(client));
+            next();
         }
 
         SimulatedNode AnyNode() => _simulator.ResponsiveTargets is { Count: > 0 } all ? all[_random.Below(all.Count)] : node;
@@ -133,51 +126,29 @@ internal sealed class IndexWorkload
         // With clock faults, expiry times cannot be predicted.
         if (!isDelete && _random.Chance(0.15) && (_simulator.Environment.Troubles & Trouble.Clock) == 0) options = options with { Ttl = TimeSpan.FromMilliseconds(500 + _random.Below(20_000)) };
         isDelete &= !context.IsEmpty;
-        var write = new Operation
-        {
-            Id = _simulator.Recorder.History.Operations.Count + 1,
-            Client = client,
-            Kind = isDelete ? OperationKind.Delete : OperationKind.Put,
-            Key = key,
-            Began = _simulator.Now,
-            SlowestClock = _simulator.Clocks.Slowest,
-            Given = _simulator.Recorder.Decode(key, context),
-            GivenToken = context,
-            Ttl = options.Ttl,
-            LastWriteWins = key.Bucket == LastWriteWinsBucket,
-            Needed = owners,
-            Owners = isStrict ? owners : 0,
-        };
+        var write = _simulator.Begin(
+            client, isDelete ? OperationKind.Delete : OperationKind.Put, key, context, needed: owners,
+            owners: isStrict ? owners : 0, ttl: options.Ttl);
         var value = Operation.ValueOf(write.Id).WithIndex(Number, write.Id).WithIndex(Colour, ColourOf(write.Id));
         Send(client, node, write, isDelete ? new DeleteRequest(key, context, options, GetOptions.None) : new PutRequest(key, context, value, options), ended);
     }
 
     private void Get(string client, SimulatedNode node, Key key, Action ended)
     {
-        var get = new Operation
-        {
-            Id = _simulator.Recorder.History.Operations.Count + 1,
-            Client = client,
-            Kind = OperationKind.Get,
-            Key = key,
-            Began = _simulator.Now,
-            SlowestClock = _simulator.Clocks.Slowest,
-            LastWriteWins = key.Bucket == LastWriteWinsBucket,
-        };
+        var get = _simulator.Begin(client, OperationKind.Get, key);
         Send(client, node, get, new GetRequest(key, GetOptions.None), ended);
     }
 
     private void Send(string client, SimulatedNode node, Operation operation, ClientRequest request, Action ended)
     {
-        _simulator.Recorder.History.Add(operation);
-        if (_simulator.Trace.Tells) _simulator.Trace.WriteLine(_simulator.Now, client, $"{operation} at {node.Name}");
+        if (_simulator.Trace.Tells) _simulator.Log(client, $"{operation} at {node.Name}");
         _simulator.Request(node, request, outcome =>
         {
             if (operation.Ended is not null) return;
             operation.FastestClock = _simulator.Clocks.Fastest;
             _simulator.Recorder.Ended(operation, outcome, _simulator.Now);
             if (WorkloadClient.TokenOf(outcome) is { IsEmpty: false } token) _contexts[operation.Key] = token;
-            if (_simulator.Trace.Tells) _simulator.Trace.WriteLine(_simulator.Now, client, $"{operation.Id}: {TraceFormatter.Of(outcome)}");
+            if (_simulator.Trace.Tells) _simulator.Log(client, $"{operation.Id}: {TraceFormatter.Of(outcome)}");
             ended();
         });
     }
@@ -202,10 +173,10 @@ internal sealed class IndexWorkload
         {
             var range = new IndexRange(query.Bucket, query.Field, TermOf(query.Field, query.From), TermOf(query.Field, query.To)) { After = after };
             var node = nodes();
-            if (_simulator.Trace.Tells) _simulator.Trace.WriteLine(_simulator.Now, client, $"queries {query} at {node.Name}, page {++pages}");
+            if (_simulator.Trace.Tells) _simulator.Log(client, $"queries {query} at {node.Name}, page {++pages}");
             _simulator.Request(node, new FindRequest(range, limit), outcome =>
             {
-                if (_simulator.Trace.Tells) _simulator.Trace.WriteLine(_simulator.Now, client, $"{query}: {TraceFormatter.Of(outcome)}");
+                if (_simulator.Trace.Tells) _simulator.Log(client, $"{query}: {TraceFormatter.Of(outcome)}");
                 isUndisturbed &= _simulator.IsUndisturbed;
                 if (outcome is not Matches page)
                 {
@@ -238,8 +209,6 @@ internal sealed class IndexWorkload
 
     private static byte[] TermOf(string field, string text) =>
         IndexField.TryRead(field, Encoding.UTF8.GetBytes(text), out var term) ? term : throw new ArgumentException(text);
-
-    private long ThinkTime() => _random.Delay(_simulator.Environment.Think);
 
     private sealed record Query(string Bucket, string Field, string From, string To)
     {

@@ -58,17 +58,19 @@ internal sealed class RandomWorkload
 
     public void Start()
     {
+        var loop = new ClientLoop(_simulator, _random, think: 2, () => _simulator.ResponsiveTargets);
         for (var i = 0; i < _simulator.Environment.Clients; i++)
         {
             var client = new WorkloadClient($"c{i + 1}");
-            _simulator.After(ThinkTime(), () => NextOperation(client));
+            loop.Start(() => _begun >= _simulator.Environment.Operations,
+                (nodes, next) => Operate(client, nodes, next));
         }
     }
 
     /// <summary>Performs one of the final reads, after healing.</summary>
     public void Read(SimulatedNode node, Key key, GetOptions options, Action<Operation> ended)
     {
-        var operation = Begin("end", OperationKind.Get, key, default, atTheEnd: true);
+        var operation = _simulator.Begin("end", OperationKind.Get, key, atTheEnd: true);
         _simulator.Request(node, new GetRequest(key, options), outcome =>
         {
             End(operation, node, outcome);
@@ -76,16 +78,8 @@ internal sealed class RandomWorkload
         });
     }
 
-    private void NextOperation(WorkloadClient client)
+    private void Operate(WorkloadClient client, IReadOnlyList<SimulatedNode> candidates, Action ended)
     {
-        if (_begun >= _simulator.Environment.Operations) return;
-        var candidates = _simulator.ResponsiveTargets;
-        if (candidates.Count == 0)
-        {
-            _simulator.After(ThinkTime(), () => NextOperation(client));
-            return;
-        }
-
         _begun++;
         var key = _keys[_random.Below(_keys.Count)];
         var node = candidates[_random.Below(candidates.Count)];
@@ -102,8 +96,8 @@ internal sealed class RandomWorkload
             _inFlight--;
             client.RememberContext(operation);
             RecordIssuedContext(operation);
-            if (_simulator.Trace.Tells) _simulator.Trace.WriteLine(_simulator.Now, client.Name, $"{operation.Id}: {TraceFormatter.Of(outcome)}");
-            _simulator.After(ThinkTime(), () => NextOperation(client));
+            if (_simulator.Trace.Tells) _simulator.Log(client.Name, $"{operation.Id}: {TraceFormatter.Of(outcome)}");
+            ended();
         });
     }
 
@@ -111,7 +105,7 @@ internal sealed class RandomWorkload
     {
         var roll = _random.Below(100);
         if (roll < 38)
-            return (Begin(client.Name, OperationKind.Get, key, default), new GetRequest(key, RandomGetOptions()));
+            return (_simulator.Begin(client.Name, OperationKind.Get, key), new GetRequest(key, RandomGetOptions()));
 
         // Usually the client's own latest context; sometimes an old one that any client received.
         var context = roll % 5 == 0 ? StaleContext(key) : client.ContextOf(key);
@@ -119,14 +113,17 @@ internal sealed class RandomWorkload
         {
             if (roll >= 76) context = default;
             var options = WithTtl(RandomPutOptions());
-            var put = Begin(client.Name, OperationKind.Put, key, context, options.ReturnBody, needed: RequiredCopies(options), ttl: options.Ttl);
+            var put = _simulator.Begin(
+                client.Name, OperationKind.Put, key, context, options.ReturnBody,
+                needed: RequiredCopies(options), ttl: options.Ttl);
             return (put, new PutRequest(key, context, Operation.ValueOf(put.Id, _simulator.Environment.LongValues), options));
         }
 
         if (roll >= 97) context = default;
         var kind = context.IsEmpty ? OperationKind.BlindDelete : OperationKind.Delete;
         var write = RandomPutOptions();
-        return (Begin(client.Name, kind, key, context, write.ReturnBody, needed: RequiredCopies(write)), new DeleteRequest(key, context, write, RandomGetOptions()));
+        var delete = _simulator.Begin(client.Name, kind, key, context, write.ReturnBody, needed: RequiredCopies(write));
+        return (delete, new DeleteRequest(key, context, write, RandomGetOptions()));
     }
 
     private bool IsBuffered => _simulator.Environment.Buffer > 0;
@@ -135,30 +132,6 @@ internal sealed class RandomWorkload
     private int RequiredCopies(PutOptions options) => IsBuffered
         ? Math.Min(options.W.Resolve(3), options.DW.Or(QuorumSize.Of(_bucketDw)).Resolve(3))
         : options.W.Resolve(3);
-
-    private Operation Begin(
-        string client, OperationKind kind, Key key, ReadOnlyMemory<byte> context,
-        bool returnsBody = false, bool atTheEnd = false, int needed = 0, TimeSpan? ttl = null)
-    {
-        var operation = new Operation
-        {
-            Id = _simulator.Recorder.History.Operations.Count + 1,
-            Client = client,
-            Kind = kind,
-            Key = key,
-            Began = _simulator.Now,
-            SlowestClock = _simulator.Clocks.Slowest,
-            Given = _simulator.Recorder.Decode(key, context),
-            GivenToken = context,
-            Ttl = ttl,
-            LastWriteWins = key.Bucket == LastWriteWinsBucket,
-            ReturnsBody = returnsBody,
-            AtTheEnd = atTheEnd,
-            Needed = needed,
-        };
-        _simulator.Recorder.History.Add(operation);
-        return operation;
-    }
 
     private void End(Operation operation, SimulatedNode node, Outcome? outcome)
     {
@@ -210,8 +183,6 @@ internal sealed class RandomWorkload
         if (!token.IsEmpty) _issuedContexts[operation.Key].Add(token.ToArray());
     }
 
-    private long ThinkTime() => _random.Delay(_simulator.Environment.Think * 2);
-
     private void WriteTrace(string client, SimulatedNode node, Operation operation, ClientRequest request)
     {
         var what = request switch
@@ -221,7 +192,7 @@ internal sealed class RandomWorkload
             DeleteRequest delete => $"delete w={delete.Options.W}",
             _ => "request",
         };
-        _simulator.Trace.WriteLine(_simulator.Now, client,
+        _simulator.Log(client,
             $"{operation.Id}: {what} {operation.Key} at {node.Name} with context {operation.Given}");
     }
 }

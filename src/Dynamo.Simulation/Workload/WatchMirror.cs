@@ -69,7 +69,7 @@ internal sealed class WatchMirror(Simulator simulator, string name, string bucke
 
     private void OnEvent(WatchEvent change)
     {
-        if (simulator.Trace.Tells) simulator.Trace.WriteLine(simulator.Now, name, $"watch event: {change}");
+        if (simulator.Trace.Tells) simulator.Log(name, $"watch event: {change}");
         if (change.Kind == WatchEventKind.Changed)
         {
             Refresh(change.Key);
@@ -119,8 +119,7 @@ internal sealed class WatchMirror(Simulator simulator, string name, string bucke
                 return;
             }
 
-            if (simulator.Trace.Tells)
-                simulator.Trace.WriteLine(simulator.Now, name, $"mirrors {bucket}/{key}: {TraceFormatter.Of(outcome)}");
+            if (simulator.Trace.Tells) simulator.Log(name, $"mirrors {bucket}/{key}: {TraceFormatter.Of(outcome)}");
             if (Describe(outcome) is { } values) Values[key] = values;
             else Values.Remove(key);
             if (_reading[key]) Read(key);

@@ -34,29 +34,22 @@ internal sealed class WriteOnceWorkload
     public void Start()
     {
         if (_itemCount == 0) return;
+        var loop = new ClientLoop(_simulator, _random, think: 1, () => _simulator.ResponsiveTargets);
         for (var i = 0; i < Clients; i++)
         {
             var client = $"s{i + 1}";
-            _simulator.After(ThinkTime(), () => NextOperation(client));
+            loop.Start(() => _queries >= _itemCount * QueriesPerItem, (nodes, next) => Operate(client, nodes, next));
         }
     }
 
-    private void NextOperation(string client)
+    private void Operate(string client, IReadOnlyList<SimulatedNode> candidates, Action next)
     {
-        if (_queries >= _itemCount * QueriesPerItem) return;
-        var candidates = _simulator.ResponsiveTargets;
-        if (candidates.Count == 0)
-        {
-            _simulator.After(ThinkTime(), () => NextOperation(client));
-            return;
-        }
-
         var node = candidates[_random.Below(candidates.Count)];
         _inFlight++;
         void Ended()
         {
             _inFlight--;
-            _simulator.After(ThinkTime(), () => NextOperation(client));
+            next();
         }
 
         // Interleave the writes with the queries, which need at least one key and one element.
@@ -88,14 +81,14 @@ internal sealed class WriteOnceWorkload
         var key = Key.Of(Bucket, $"k{_keys.Count}");
         _keys.Add(key);
         var options = RandomOptions(out var owners);
-        var put = Begin(client, OperationKind.Put, key, owners: owners);
+        var put = _simulator.Begin(client, OperationKind.Put, key, needed: owners, owners: owners);
         Send(client, node, put, new PutRequest(key, default, Operation.ValueOf(put.Id), options), ended);
     }
 
     private void Get(string client, SimulatedNode node, Action ended)
     {
         var (key, replicas) = (_keys[_random.Below(_keys.Count)], 1 + _random.Below(2));
-        var get = Begin(client, OperationKind.Get, key, replicas: replicas);
+        var get = _simulator.Begin(client, OperationKind.Get, key, replicas: replicas);
         Send(client, node, get, new GetRequest(key, ReadOptions(replicas)), ended);
     }
 
@@ -148,24 +141,6 @@ internal sealed class WriteOnceWorkload
         });
     }
 
-    private Operation Begin(string client, OperationKind kind, Key key, int owners = 0, int replicas = 0)
-    {
-        var operation = new Operation
-        {
-            Id = _simulator.Recorder.History.Operations.Count + 1,
-            Client = client,
-            Kind = kind,
-            Key = key,
-            Began = _simulator.Now,
-            SlowestClock = _simulator.Clocks.Slowest,
-            Needed = owners,
-            Owners = owners,
-            Replicas = replicas,
-        };
-        _simulator.Recorder.History.Add(operation);
-        return operation;
-    }
-
     private void Send(string client, SimulatedNode node, Operation operation, ClientRequest request, Action ended) =>
         Send(client, node, $"{operation.Id}: {operation.Kind} {operation.Key} with {operation.Owners + operation.Replicas}", request, outcome =>
         {
@@ -176,10 +151,10 @@ internal sealed class WriteOnceWorkload
 
     private void Send(string client, SimulatedNode node, string what, ClientRequest request, Action<Outcome?> done)
     {
-        if (_simulator.Trace.Tells) _simulator.Trace.WriteLine(_simulator.Now, client, $"{what} at {node.Name}");
+        if (_simulator.Trace.Tells) _simulator.Log(client, $"{what} at {node.Name}");
         _simulator.Request(node, request, outcome =>
         {
-            if (_simulator.Trace.Tells) _simulator.Trace.WriteLine(_simulator.Now, client, $"{what}: {TraceFormatter.Of(outcome)}");
+            if (_simulator.Trace.Tells) _simulator.Log(client, $"{what}: {TraceFormatter.Of(outcome)}");
             done(outcome);
         });
     }
@@ -199,6 +174,4 @@ internal sealed class WriteOnceWorkload
     };
 
     private static byte[] NameOf(int element) => Encoding.UTF8.GetBytes($"e{element}");
-
-    private long ThinkTime() => _random.Delay(_simulator.Environment.Think);
 }

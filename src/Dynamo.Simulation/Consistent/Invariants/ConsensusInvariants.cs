@@ -45,6 +45,6 @@ internal sealed class ConsensusInvariants
     public void Violate(SimulatedNode node, string description)
     {
         FirstViolation ??= $"At {_simulator.Now / (double)Second:0.000000} s, {node.Name} {description}.";
-        _simulator.Trace.WriteLine(_simulator.Now, node.Name.Name, $"violates an invariant: it {description}");
+        _simulator.Log(node.Name.Name, $"violates an invariant: it {description}");
     }
 }
