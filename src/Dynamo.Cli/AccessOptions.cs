@@ -103,8 +103,7 @@ internal sealed class AccessOptions(Terminal terminal, string prefix, string var
         if (lines.Find(static line => !TokenFile.IsComment(line)) is { } token) return RequireSingleLine(token, file);
         // The source of a copy can be Riak, whose passwords may start with #.
         if (prefix == "--from-" && lines is [var password]) return RequireSingleLine(password, file);
-        throw new CommandFailure(
-            ExitCode.Usage,
+        throw UsageError(
             lines.Count == 0
                 ? $"{file} is empty; it should hold a token."
                 : $"{file} contains only comments (lines that start with #); add a token.");
@@ -112,7 +111,7 @@ internal sealed class AccessOptions(Terminal terminal, string prefix, string var
 
     // The error must not quote the token.
     private static string RequireSingleLine(string token, string from) => !token.Any(char.IsControl) ? token
-        : throw new CommandFailure(ExitCode.Usage, $"{from} contains a line break or control character; a token must be a single line.");
+        : throw UsageError($"{from} contains a line break or control character; a token must be a single line.");
 
     private string? PathOf(ParseResult parse, Option<FileInfo?> option, string variable) =>
         parse.GetValue(option)?.FullName ?? terminal.Variable(variables + variable);
@@ -127,11 +126,11 @@ internal sealed class AccessOptions(Terminal terminal, string prefix, string var
         }
         catch (CryptographicException fault)
         {
-            throw new CommandFailure(ExitCode.Usage, $"{file} cannot be read: {fault.Message}");
+            throw UsageError($"{file} cannot be read: {fault.Message}");
         }
 
         return authorities.Count > 0
             ? authorities
-            : throw new CommandFailure(ExitCode.Usage, $"{file} contains no certificate; it should be a PEM file such as ca.crt.");
+            : throw UsageError($"{file} contains no certificate; it should be a PEM file such as ca.crt.");
     }
 }

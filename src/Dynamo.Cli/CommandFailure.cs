@@ -13,6 +13,12 @@ internal sealed class CommandFailure(int exitCode, string message) : Exception(m
 
     /// <summary>The type of the DynamoDB API's error, or null.</summary>
     public string? ErrorCode { get; init; }
+
+    /// <summary>Creates an error with <see cref="Cli.ExitCode.Usage"/>.</summary>
+    public static CommandFailure UsageError(string message) => new(Cli.ExitCode.Usage, message);
+
+    /// <summary>Creates an error with <see cref="Cli.ExitCode.Failure"/>.</summary>
+    public static CommandFailure Failure(string message) => new(Cli.ExitCode.Failure, message);
 }
 
 /// <summary>The exit codes, as listed by <c>dynamo --help</c>.</summary>

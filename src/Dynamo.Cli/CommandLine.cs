@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using Dynamo.Cli.Commands;
 using Dynamo.Platform;
 using Dynamo.Storage;
 

@@ -33,17 +33,26 @@ internal sealed class Session(Terminal terminal)
     };
 
     /// <summary>The bucket type, for commands that take a bucket.</summary>
-    public Option<string?> BucketType { get; } = new("--type")
-    {
-        Description = "The bucket's type, or TYPE:sorted for a sorted bucket; see 'dynamo bucket-type'.",
-        HelpName = "TYPE",
-    };
+    public Option<string?> BucketType { get; } = Valued<string?>(
+        "--type", "TYPE", "The bucket's type, or TYPE:sorted for a sorted bucket; see 'dynamo bucket-type'.");
 
     /// <summary>The options for the node's address, authentication and TLS.</summary>
     public IReadOnlyList<Option> ConnectionOptions => [Url, .. _access.All];
 
     /// <summary>Returns whether <c>--json</c> was given.</summary>
     public bool WantsJson(ParseResult parse) => parse.GetValue(Json);
+
+    /// <summary>Prints a command's result as JSON or as text, and returns <see cref="ExitCode.Success"/>.</summary>
+    public int Print<T>(ParseResult parse, T document, Action printText)
+    {
+        if (WantsJson(parse)) Terminal.Json(document);
+        else printText();
+        return ExitCode.Success;
+    }
+
+    /// <inheritdoc cref="Print{T}(ParseResult, T, Action)"/>
+    public int Print<T>(ParseResult parse, T document, string line) =>
+        Print(parse, document, () => Terminal.Text.WriteLine(line));
 
     /// <summary>Returns the credentials and TLS settings.</summary>
     /// <exception cref="CommandFailure">The token file or CA file cannot be used.</exception>

@@ -6,6 +6,7 @@ using Dynamo.Bench.Scenarios;
 using Dynamo.Bench.Scenarios.Availability;
 using Dynamo.Bench.Scenarios.Large;
 using Dynamo.Bench.Scenarios.Peers;
+using static Dynamo.Cli.OptionFactory;
 
 namespace Dynamo.Bench;
 
@@ -36,64 +37,36 @@ internal sealed class BenchCommand : RootCommand
         missed goal is reported but is not a failure, because results depend on the machine.
         """;
 
-    private readonly Option<int?> _rounds =
-        new("--rounds") { Description = "Number of rounds: 1 to 100.", HelpName = "N" };
-    private readonly Option<bool> _quick = new("--quick")
-    {
-        Description = "One round and one turn of 3 s, after a warm-up of 1 s.",
-    };
+    private readonly Option<int?> _rounds = Valued<int?>("--rounds", "N", "Number of rounds: 1 to 100.");
+    private readonly Option<bool> _quick = Flag("--quick", "One round and one turn of 3 s, after a warm-up of 1 s.");
 
-    private readonly Option<string?> _only = new("--only")
-    {
-        Description = $"Comma-separated scenarios to run. Default: {PeersTablesScenario.Name}.",
-        HelpName = "LIST",
-    };
+    private readonly Option<string?> _only =
+        Valued<string?>("--only", "LIST", $"Comma-separated scenarios to run. Default: {PeersTablesScenario.Name}.");
 
-    private readonly Option<int?> _seconds = new("--seconds") { Description = "Seconds to measure each load: 1 to 600.", HelpName = "N" };
-    private readonly Option<int?> _warmUp = new("--warm-up")
-    {
-        Description = "Unmeasured load before measuring: 1 to 600.",
-        HelpName = "SECONDS",
-    };
+    private readonly Option<int?> _seconds = Valued<int?>("--seconds", "N", "Seconds to measure each load: 1 to 600.");
+    private readonly Option<int?> _warmUp =
+        Valued<int?>("--warm-up", "SECONDS", "Unmeasured load before measuring: 1 to 600.");
 
-    private readonly Option<int?> _turns = new("--turns")
-    {
-        Description = "Measurements of each subject per round, where subjects alternate: 1 to 1000.",
-        HelpName = "N",
-    };
+    private readonly Option<int?> _turns =
+        Valued<int?>("--turns", "N", "Measurements of each subject per round, where subjects alternate: 1 to 1000.");
 
-    private readonly Option<bool> _json = new("--json") { Description = "Print the report as JSON." };
-    private readonly Option<string?> _out = new("--out") { Description = "Write the JSON report to this file.", HelpName = "FILE" };
-    private readonly Option<string?> _chart = new("--chart")
-    {
-        Description = "Write an SVG chart of the throughput in the peers scenario to this file.",
-        HelpName = "FILE",
-    };
+    private readonly Option<bool> _json = Flag("--json", "Print the report as JSON.");
+    private readonly Option<string?> _out = Valued<string?>("--out", "FILE", "Write the JSON report to this file.");
+    private readonly Option<string?> _chart =
+        Valued<string?>("--chart", "FILE", "Write an SVG chart of the throughput in the peers scenario to this file.");
 
-    private readonly Option<string?> _data = new("--data")
-    {
-        Description = "A directory on the disk to measure. Default: artifacts/bench.",
-        HelpName = "FOLDER",
-    };
+    private readonly Option<string?> _data =
+        Valued<string?>("--data", "FOLDER", "A directory on the disk to measure. Default: artifacts/bench.");
 
-    private readonly Option<string[]> _beside = new("--beside")
-    {
-        Description = "Also measure the Dynamo.Node.dll of another build. Repeatable where builds take turns.",
-        HelpName = "FILE",
-    };
+    private readonly Option<string[]> _beside = Valued<string[]>(
+        "--beside", "FILE", "Also measure the Dynamo.Node.dll of another build. Repeatable where builds take turns.");
 
-    private readonly Option<string> _engine = new Option<string>("--engine")
-    {
-        Description = "Storage engine for availability and the scenarios of tables.",
-        DefaultValueFactory = static _ => "sqlite",
-    }.AcceptOnlyFromAmong("sqlite", "memory", "akka-persistence");
+    private readonly Option<string> _engine =
+        Valued<string>("--engine", "Storage engine for availability and the scenarios of tables.")
+            .WithDefault("sqlite").AcceptOnlyFromAmong("sqlite", "memory", "akka-persistence");
 
-    private readonly Option<int> _nodes = new("--nodes")
-    {
-        Description = "Nodes per cluster for availability and the scenarios of tables: 3 to 12.",
-        DefaultValueFactory = static _ => 3,
-        HelpName = "N",
-    };
+    private readonly Option<int> _nodes = Valued<int>(
+        "--nodes", "N", "Nodes per cluster for availability and the scenarios of tables: 3 to 12.").WithDefault(3);
 
     private readonly ListOption _stores = new("--stores", "stores for peers", PeersNames.Stores);
     private readonly ListOption _rows = new("--rows", "rows for peers", PeersNames.Rows);
@@ -103,44 +76,27 @@ internal sealed class BenchCommand : RootCommand
     private readonly ListOption _operations = new("--operations", "operations for routine", RoutineScenario.Operations);
     private readonly ListOption _steps = new("--steps", "steps for the large scenarios", LargeOptions.AllSteps);
 
-    private readonly Option<int> _valueBytes = new("--value-bytes")
-    {
-        Description = "Size of an item's payload in the large scenarios: 1 to 100000.",
-        DefaultValueFactory = static _ => 1000,
-        HelpName = "N",
-    };
+    private readonly Option<int> _valueBytes = Valued<int>(
+        "--value-bytes", "N", "Size of an item's payload in the large scenarios: 1 to 100000.").WithDefault(1000);
 
-    private readonly Option<int> _partitions = new("--partitions")
-    {
-        Description = "Number of partitions in large-table and large-bucket.",
-        DefaultValueFactory = static _ => 256,
-        HelpName = "N",
-    };
+    private readonly Option<int> _partitions =
+        Valued<int>("--partitions", "N", "Number of partitions in large-table and large-bucket.").WithDefault(256);
 
-    private readonly Option<FileInfo> _vectors = new Option<FileInfo>("--vectors")
-    {
-        Description = "Embeddings in the fvecs format, for the vectors scenarios. Default: synthetic clusters.",
-        HelpName = "FILE",
-    }.AcceptExistingOnly();
+    private readonly Option<FileInfo> _vectors = Valued<FileInfo>(
+        "--vectors", "FILE", "Embeddings in the fvecs format, for the vectors scenarios. Default: synthetic clusters.")
+        .AcceptExistingOnly();
 
-    private readonly Option<int> _rate = new("--rate")
-    {
-        Description = "Requests per second that clients send during the steps of the large scenarios.",
-        DefaultValueFactory = static _ => 200,
-        HelpName = "N",
-    };
+    private readonly Option<int> _rate =
+        Valued<int>("--rate", "N", "Requests per second that clients send during the steps of the large scenarios.")
+            .WithDefault(200);
 
-    private readonly Option<int?> _keys = new("--keys")
-    {
-        Description = "Number of keys or items: 100 to 10000000. The default depends on the scenario.",
-        HelpName = "N",
-    };
+    private readonly Option<int?> _keys =
+        Valued<int?>("--keys", "N", "Number of keys or items: 100 to 10000000. The default depends on the scenario.");
 
-    private readonly Option<FileInfo> _node = new Option<FileInfo>("--node-program")
-    {
-        Description = "The Dynamo.Node.dll to measure, such as that of a precompiled archive. Default: this build's.",
-        HelpName = "FILE",
-    }.AcceptExistingOnly();
+    private readonly Option<FileInfo> _node = Valued<FileInfo>(
+        "--node-program", "FILE",
+        "The Dynamo.Node.dll to measure, such as that of a precompiled archive. Default: this build's.")
+        .AcceptExistingOnly();
 
     private readonly Option<string?> _load = new("--load-program") { Hidden = true };
     private readonly Option<string?> _tool = new("--tool-program") { Hidden = true };

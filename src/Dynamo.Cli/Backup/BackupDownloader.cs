@@ -53,10 +53,10 @@ internal sealed class BackupDownloader(string folder, long rate, bool force, str
         NodeClient node, string name, SnapshotSession? snapshot, Action<long, long> progress, CancellationToken cancel)
     {
         if (!IsDirectoryName(name))
-            throw new CommandFailure(ExitCode.Failure, $"'{name}' cannot be used as a directory name.");
+            throw Failure($"'{name}' cannot be used as a directory name.");
         using (var probe = await node.SendUnchecked(HttpMethod.Head, Path, cancel))
             if (probe.StatusCode == HttpStatusCode.NotFound)
-                throw new CommandFailure(ExitCode.Failure, "The node runs an older release that cannot send backups over HTTP. "
+                throw Failure("The node runs an older release that cannot send backups over HTTP. "
                     + $"Upgrade it, or write the backup on its host: 'dynamo backup {name} --to DIRECTORY'.");
         var sent = 0L;
         return await Retry.Try(
@@ -149,7 +149,7 @@ internal sealed class BackupDownloader(string folder, long rate, bool force, str
     private void CheckFreeSpace(long neededBytes)
     {
         if (DiskSpace.Free(folder) is { } free && free < neededBytes)
-            throw new CommandFailure(ExitCode.Failure, $"{folder} has {free >> 20} MiB free, but the backup needs {neededBytes >> 20} MiB more.");
+            throw Failure($"{folder} has {free >> 20} MiB free, but the backup needs {neededBytes >> 20} MiB more.");
     }
 
     /// <summary>Runs local file operations, turning their errors into failures that are not retried.</summary>
@@ -162,7 +162,7 @@ internal sealed class BackupDownloader(string folder, long rate, bool force, str
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or StorageOpenException
             or SqliteFailure)
         {
-            throw new CommandFailure(ExitCode.Failure, fault.Message);
+            throw Failure(fault.Message);
         }
     }
 
@@ -217,7 +217,7 @@ internal sealed record BackupClusterFile(string Name, string Id, IReadOnlyList<s
         }
         catch (JsonException fault)
         {
-            throw new CommandFailure(ExitCode.Failure, $"{path} cannot be read: {fault.Message}");
+            throw Failure($"{path} cannot be read: {fault.Message}");
         }
     }
 }

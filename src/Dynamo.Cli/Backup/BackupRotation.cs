@@ -1,5 +1,4 @@
 using System.Globalization;
-using Dynamo.Cli.Http;
 using Dynamo.Http;
 using Dynamo.Platform;
 using Dynamo.Storage;
@@ -34,8 +33,7 @@ internal sealed class BackupRotation
         _after = new BackupClusterFile(cluster.Name, cluster.Id, [.. cluster.Members.Select(static m => m.Name)]);
         _before = BackupClusterFile.Read(folder) ?? _after;
         if (_before.Id != cluster.Id)
-            throw new CommandFailure(
-                ExitCode.Usage,
+            throw UsageError(
                 $"{folder} contains the backups of another cluster, {_before.Name}. Use a separate directory for each cluster.");
 
         PrivateFiles.CreateDirectory(folder);
@@ -83,8 +81,7 @@ internal sealed class BackupRotation
         if (_isSameCluster || _force) return;
         var found = _staged.Select(staged => $"{staged.Node} has {staged.Manifest.StoreId ?? "none"}, "
             + $"recorded: {_recordedIds.GetValueOrDefault(staged.Node, "none")}");
-        throw new CommandFailure(
-            ExitCode.Failure,
+        throw Failure(
             $"No member that responded still has the store id recorded in {_folder} ({string.Join("; ", found)}), "
             + "so the cluster may have lost its data. The previous backups are unchanged. Restore from them, or run "
             + $"again with --force to back up the cluster as it is and move them to {KeptName}.");

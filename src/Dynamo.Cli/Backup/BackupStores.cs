@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using Dynamo.Cli.Http;
 using Dynamo.Core;
 using Dynamo.Storage;
 
@@ -75,8 +74,7 @@ internal sealed class BackupStores : INodeStore, IDisposable
             var manifests = folders.Select(BackupManifest.Verify).ToList();
             if (manifests.Select(static manifest => manifest.Cluster).Distinct().Count() > 1)
             {
-                throw new CommandFailure(
-                    ExitCode.Failure,
+                throw Failure(
                     $"The backups in {Path.GetDirectoryName(folders[0])} belong to several clusters. Separate them.");
             }
 
@@ -87,7 +85,7 @@ internal sealed class BackupStores : INodeStore, IDisposable
         catch (Exception fault) when (fault is StorageOpenException or SqliteFailure)
         {
             stores.ForEach(static store => store.Dispose());
-            throw new CommandFailure(ExitCode.Failure, fault.Message);
+            throw Failure(fault.Message);
         }
     }
 

@@ -130,7 +130,7 @@ internal sealed class ClusterBackup(
             }
 
             BackupDownloader.OnDisk(backup.Files.Discard);
-            Report(backup.Node, new CommandFailure(ExitCode.Failure, Dynamo.Http.RefillGuard.Message(backup.Node)));
+            Report(backup.Node, Failure(Dynamo.Http.RefillGuard.Message(backup.Node)));
         }
 
         return admitted;

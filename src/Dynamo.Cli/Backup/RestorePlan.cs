@@ -163,7 +163,7 @@ internal sealed class RestorePlan(string folder, bool isWholeCluster, bool allow
     private void Refuse(string finding, string remedy)
     {
         if (isWholeCluster && !allowStale)
-            throw new CommandFailure(ExitCode.Failure, $"{finding} {remedy}, or accept that with --allow-stale.");
+            throw Failure($"{finding} {remedy}, or accept that with --allow-stale.");
         _remarks.Add(isWholeCluster ? finding : $"{finding} This matters only if you accept a loss.");
     }
 

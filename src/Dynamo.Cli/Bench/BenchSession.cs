@@ -9,19 +9,11 @@ using Spectre.Console;
 namespace Dynamo.Cli.Bench;
 
 /// <summary>A benchmark of one cluster: prepares the bucket, loads the keys, and runs and reports plans.</summary>
-internal sealed class BenchSession : IAsyncDisposable
+internal sealed class BenchSession(
+    Terminal terminal, IBenchTarget target, int valueBytes, NodeUsageSampler watch, bool json) : IAsyncDisposable
 {
     private const int LoadClients = 64;
     private static readonly int[] ClientCounts = [8, 16, 32, 64, 128, 256, 512];
-    private readonly Terminal _terminal;
-    private readonly IBenchTarget _target;
-    private readonly int _valueBytes;
-    private readonly NodeUsageSampler _watch;
-    private readonly bool _json;
-
-    private BenchSession(Terminal terminal, IBenchTarget target, int valueBytes, NodeUsageSampler watch, bool json) =>
-        (_terminal, _target, _valueBytes, _watch, _json) = (terminal, target, valueBytes, watch, json);
-
     /// <summary>Starts an in-process cluster. Its memory and CPU figures include the benchmark itself.</summary>
     public static async Task<BenchSession> OpenEmbedded(Terminal terminal, string bucket, int valueBytes, bool json, CancellationToken cancel) => new(
         terminal, await EmbeddedTarget.Start(bucket, HttpTarget.MakeValue(valueBytes), cancel), valueBytes, NodeUsageSampler.OfThisProcess(), json);
@@ -39,7 +31,7 @@ internal sealed class BenchSession : IAsyncDisposable
             using var props = new StringContent("""{"props":{"allow_mult":false}}""", Encoding.UTF8, "application/json");
             using var response = await http.PutAsync(new Uri(nodes[0], $"/buckets/{bucket}/props"), props, cancel);
             if (!response.IsSuccessStatusCode)
-                throw new CommandFailure(ExitCode.Failure, (await response.Content.ReadAsStringAsync(cancel)).Trim());
+                throw Failure((await response.Content.ReadAsStringAsync(cancel)).Trim());
             List<(EndPoint, string)> endpoints = [];
             foreach (var node in nodes)
                 endpoints.Add((new IPEndPoint((await Dns.GetHostAddressesAsync(node.Host, cancel))[0], node.Port), node.Authority));
@@ -53,8 +45,8 @@ internal sealed class BenchSession : IAsyncDisposable
     }
 
     /// <summary>Writes each key once, retrying failed writes.</summary>
-    public Task Load(long keys, CancellationToken cancel) => _terminal.IsInteractive && !_json
-        ? _terminal.Pretty.Progress().StartAsync(context =>
+    public Task Load(long keys, CancellationToken cancel) => terminal.IsInteractive && !json
+        ? terminal.Pretty.Progress().StartAsync(context =>
         {
             var task = context.AddTask($"loading {keys} keys", maxValue: keys);
             return Load(keys, () => task.Increment(1), cancel);
@@ -64,8 +56,8 @@ internal sealed class BenchSession : IAsyncDisposable
     /// <summary>Runs a plan and prints its report. Succeeds if some operations completed and none failed.</summary>
     public async Task<int> Run(BenchPlan plan, CancellationToken cancel)
     {
-        var report = await Measure(plan, printProgress: !_json, cancel);
-        if (_json) _terminal.Json(report);
+        var report = await Measure(plan, printProgress: !json, cancel);
+        if (json) terminal.Json(report);
         else Print(report);
         return report.Stretches.All(static s => s.Outcomes is { Failed: 0, TimedOut: 0, Accepted: not null })
             ? ExitCode.Success : ExitCode.Failure;
@@ -80,14 +72,14 @@ internal sealed class BenchSession : IAsyncDisposable
             var run = await Measure(
                 plan with { Clients = clients, Phases = [.. plan.Phases.Select(static s => new BenchPhase(s.Rate, s.Length, s.IsWarmUp))] },
                 printProgress: false, cancel);
-            if (!_json) _terminal.Text.WriteLine($"{clients,4} clients: {BenchReport.Describe(run.Stretches[0])}");
+            if (!json) terminal.Text.WriteLine($"{clients,4} clients: {BenchReport.Describe(run.Stretches[0])}");
             runs.Add(run with { Timeline = [] });
             if (runs.Count > 1 && Throughput(run) < Throughput(runs[^2]) * 1.05) break;
         }
 
         var best = runs.MaxBy(Throughput)!;
-        if (_json) _terminal.Json(new { Limit = Throughput(best), best.Clients, Runs = runs });
-        else _terminal.Text.WriteLine($"limit: {Throughput(best):0} ops/s, with {best.Clients} clients");
+        if (json) terminal.Json(new { Limit = Throughput(best), best.Clients, Runs = runs });
+        else terminal.Text.WriteLine($"limit: {Throughput(best):0} ops/s, with {best.Clients} clients");
         return Throughput(best) > 0 ? ExitCode.Success : ExitCode.Failure;
 
         static double Throughput(BenchReport run) => run.Stretches[0].OpsPerSecond;
@@ -95,38 +87,39 @@ internal sealed class BenchSession : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        _watch.Dispose();
-        if (_target is IAsyncDisposable owned) await owned.DisposeAsync();
+        watch.Dispose();
+        if (target is IAsyncDisposable owned) await owned.DisposeAsync();
     }
 
     private void Print(BenchReport report)
     {
         foreach (var phase in report.Stretches)
         {
-            _terminal.Text.WriteLine(BenchReport.Describe(phase));
-            LatencyPlot.Draw(_terminal, phase);
+            terminal.Text.WriteLine(BenchReport.Describe(phase));
+            LatencyPlot.Draw(terminal, phase);
         }
 
-        _terminal.Text.WriteLine($"the benchmark itself used {report.ClientProcessors:0.00} CPU cores");
+        terminal.Text.WriteLine($"the benchmark itself used {report.ClientProcessors:0.00} CPU cores");
     }
 
     private async Task<BenchReport> Measure(BenchPlan plan, bool printProgress, CancellationToken cancel)
     {
         List<SecondReport> timeline = [];
-        var run = new BenchRun(_target, plan);
+        var run = new BenchRun(target, plan);
         await run.Execute(OnSecond, cancel);
         // An operation that ends just before a second does can be counted after that second has been reported.
         foreach (var (second, tally) in run.Seconds.Take(timeline.Count).Index())
             timeline[second] = timeline[second] with { Outcomes = OutcomeSummary.Of(tally) };
         return new BenchReport(
-            plan.Mix.Name, plan.Keys, plan.KeyCount, _valueBytes, plan.Clients, Math.Round(run.OwnCpuCores, 2),
+            plan.Mix.Name, plan.Keys, plan.KeyCount, valueBytes, plan.Clients, Math.Round(run.OwnCpuCores, 2),
             [.. plan.Phases.Where(static s => !s.IsWarmUp).Select(Report)], timeline);
 
         void OnSecond(int second, Tally tally, BenchPhase phase)
         {
-            var (memory, cores) = _watch.Read();
+            var (memory, cores) = watch.Read();
             timeline.Add(new SecondReport(second, RateOf(phase), OutcomeSummary.Of(tally), memory, cores));
-            if (printProgress) _terminal.Text.WriteLine(BenchReport.Describe(second, tally, $"{string.Join(' ', memory.Select(static m => $"{m:0}"))} MiB"));
+            if (printProgress) terminal.Text.WriteLine(
+                BenchReport.Describe(second, tally, $"{string.Join(' ', memory.Select(static m => $"{m:0}"))} MiB"));
         }
 
         static double? RateOf(BenchPhase phase) => phase.Rate > 0 ? phase.Rate : null;
@@ -141,7 +134,7 @@ internal sealed class BenchSession : IAsyncDisposable
 
         async Task Client(int number)
         {
-            using var connection = _target.Connect(number);
+            using var connection = target.Connect(number);
             for (var key = Interlocked.Increment(ref next); key < keys; key = Interlocked.Increment(ref next))
             {
                 for (var tries = 0; await connection.Put(key, withContext: false) != BenchOutcome.Ok; tries++)
@@ -182,7 +175,7 @@ internal sealed class ClientLoad(string program, Terminal terminal, bool isJson)
         await process.WaitForExitAsync(CancellationToken.None);
         cancel.ThrowIfCancellationRequested();
         if (report is null)
-            throw new CommandFailure(ExitCode.Failure, $"{program} exited with code {process.ExitCode} without a report.");
+            throw Failure($"{program} exited with code {process.ExitCode} without a report.");
         using var json = JsonDocument.Parse(report);
         if (isJson) terminal.Text.WriteLine(report);
         else Print(json.RootElement);

@@ -50,24 +50,14 @@ internal interface IBenchConnection : IDisposable
 }
 
 /// <summary>Nodes reached over HTTP or Protocol Buffers. Connections are assigned round-robin.</summary>
-internal sealed class HttpTarget : IBenchTarget
+/// <param name="nodes">Their addresses, resolved.</param>
+/// <param name="bucket">The bucket, which needs no escaping.</param>
+/// <param name="valueBytes">The size of values written.</param>
+/// <param name="token">The bearer token; null for none.</param>
+internal sealed class HttpTarget(
+    IReadOnlyList<(EndPoint To, string Host)> nodes, string bucket, int valueBytes, string? token) : IBenchTarget
 {
-    private readonly IReadOnlyList<(EndPoint To, string Host)> _nodes;
-    private readonly string _authorizationHeader;
-    private readonly string? _token;
-
-    /// <param name="nodes">Their addresses, resolved.</param>
-    /// <param name="bucket">The bucket, which needs no escaping.</param>
-    /// <param name="valueBytes">The size of values written.</param>
-    /// <param name="token">The bearer token; null for none.</param>
-    public HttpTarget(IReadOnlyList<(EndPoint To, string Host)> nodes, string bucket, int valueBytes, string? token)
-    {
-        _nodes = nodes;
-        Bucket = bucket;
-        _token = token;
-        _authorizationHeader = token is null ? "" : $"Authorization: Bearer {token}\r\n";
-        Value = MakeValue(valueBytes);
-    }
+    private readonly string _authorizationHeader = token is null ? "" : $"Authorization: Bearer {token}\r\n";
 
     /// <summary>Generates a pseudo-random value, which cannot be compressed.</summary>
     public static byte[] MakeValue(int bytes)
@@ -78,18 +68,19 @@ internal sealed class HttpTarget : IBenchTarget
     }
 
     /// <summary>The bucket that all keys are in.</summary>
-    public string Bucket { get; }
+    public string Bucket => bucket;
 
     /// <summary>Whether to use Protocol Buffers, on the ports that <c>dynamo up</c> assigns.</summary>
     public bool UsesProtocolBuffers { get; init; }
 
     /// <summary>The value that puts write.</summary>
-    public byte[] Value { get; }
+    public byte[] Value { get; } = MakeValue(valueBytes);
 
     public IBenchConnection Connect(int number)
     {
-        var (to, host) = _nodes[number % _nodes.Count];
-        if (UsesProtocolBuffers && to is IPEndPoint http) return new RiakConnection(this, new IPEndPoint(http.Address, http.Port - UpOptions.RiakOffset), _token);
+        var (to, host) = nodes[number % nodes.Count];
+        if (UsesProtocolBuffers && to is IPEndPoint http)
+            return new RiakConnection(this, new IPEndPoint(http.Address, http.Port - UpOptions.RiakOffset), token);
         return new HttpConnection(this, to, $"Host: {host}\r\n{_authorizationHeader}");
     }
 }
@@ -112,7 +103,7 @@ internal sealed class EmbeddedTarget : IBenchTarget, IAsyncDisposable
         var error = await cluster.Nodes[0].Port.TrySetProperties(bucket, BucketProperties.Standard with { AllowMult = false });
         if (error is null) return new EmbeddedTarget(cluster, bucket, value);
         await cluster.DisposeAsync();
-        throw new CommandFailure(ExitCode.Failure, error.Message);
+        throw Failure(error.Message);
     }
 
     public IBenchConnection Connect(int number) => new Connection(this, _cluster.Nodes[number % _cluster.Nodes.Count]);

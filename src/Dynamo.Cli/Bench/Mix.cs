@@ -62,8 +62,9 @@ internal static class BenchPhaseParser
             if (!double.TryParse(perSecond, CultureInfo.InvariantCulture, out var number) || number is not (> 0 and <= 1_000_000)
                 || (colon >= 0 && !(int.TryParse(part[(colon + 1)..], CultureInfo.InvariantCulture, out length) && length is > 0 and <= 86_400)))
             {
-                throw new CommandFailure(
-                    ExitCode.Usage, $"'{part}' is not a rate such as 2000 or 2000:60 (operations per second, at most 1000000, and seconds).");
+                throw UsageError(
+                    $"'{part}' is not a rate such as 2000 or 2000:60 "
+                    + "(operations per second, at most 1000000, and seconds).");
             }
 
             phases.Add(new BenchPhase(number, TimeSpan.FromSeconds(length)));

@@ -47,36 +47,21 @@ internal static class BackupCommand
     public static Command Create(Session session)
     {
         var name = new Argument<string?>("NODE") { Description = "The node to back up.", Arity = ArgumentArity.ZeroOrOne };
-        var all = new Option<bool>("--all") { Description = "Back up every node to a directory on this host." };
-        var to = new Option<string>("--to")
-        {
-            Description = "The target directory. With NODE, an absolute path on that node's host.",
-            Required = true,
-            HelpName = "DIRECTORY",
-        };
-        var rate = new Option<int>("--rate")
-        {
-            Description = "Limit each node's read rate, in MiB per second. A busy node uses less.",
-            DefaultValueFactory = static _ => 96,
-            HelpName = "MIB",
-        };
-        var maxPause = new Option<int?>("--max-pause")
-        {
-            Description = "With --all, the longest pause of consistent keys for a snapshot, in milliseconds. "
-                + $"The default is {DefaultMaxPauseMs}.",
-            HelpName = "MS",
-        };
-        var force = new Option<bool>("--force")
-        {
-            Description = "Back up even if data is missing or no member has its recorded store id.",
-        };
+        var all = Flag("--all", "Back up every node to a directory on this host.");
+        var to = Valued<string>(
+            "--to", "DIRECTORY", "The target directory. With NODE, an absolute path on that node's host.").AsRequired();
+        var rate = Valued<int>(
+            "--rate", "MIB", "Limit each node's read rate, in MiB per second. A busy node uses less.").WithDefault(96);
+        var maxPause = Valued<int?>(
+            "--max-pause", "MS",
+            "With --all, the longest pause of consistent keys for a snapshot, in milliseconds. "
+            + $"The default is {DefaultMaxPauseMs}.");
+        var force = Flag("--force", "Back up even if data is missing or no member has its recorded store id.");
         var keyFile = EncryptionCommands.KeyFileOption(
             "With --all, the key file with which the backups of encrypted nodes are checked.");
-        var offsite = new Option<string?>("--offsite")
-        {
-            Description = "With --all, also upload the backups to the cluster's timeline; see 'dynamo offsite'.",
-            HelpName = "LOCATION",
-        };
+        var offsite = Valued<string?>(
+            "--offsite", "LOCATION",
+            "With --all, also upload the backups to the cluster's timeline; see 'dynamo offsite'.");
         var offsiteKeys = OffsiteLocation.KeyFileOption();
         var command = new DocumentedCommand("backup", Summary, Details)
         {
@@ -111,7 +96,7 @@ internal static class BackupCommand
 
             var wanted = parse.GetValue(name)!;
             var member = cluster.Members.FirstOrDefault(m => m.Name == wanted)
-                ?? throw new CommandFailure(ExitCode.Usage, $"There is no node {wanted} in the cluster.");
+                ?? throw UsageError($"There is no node {wanted} in the cluster.");
             using var client = (await new MemberConnector(node, cluster.Self, cluster.Id, session.Access(parse)).Connect(wanted, member.Url, null, cancel)).Client;
             var body = new JsonObject { ["folder"] = parse.GetValue(to) };
             body["rate"] = (long)parse.GetValue(rate) << 20;

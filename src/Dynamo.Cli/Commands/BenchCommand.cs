@@ -35,67 +35,56 @@ internal static class BenchCommand
         for local nodes. DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS=1 reduces the benchmark's own CPU usage.
         """;
 
-    private static readonly Option<string> Target = WithDefault(
-        "--target", "The system under test: nodes over HTTP, in-process nodes, or nodes through Dynamo.Client.", "http")
-        .AcceptOnlyFromAmong("http", "embedded", "client");
+    private static readonly Option<string> Target = Valued<string>(
+        "--target", "The system under test: nodes over HTTP, in-process nodes, or nodes through Dynamo.Client.")
+        .WithDefault("http").AcceptOnlyFromAmong("http", "embedded", "client");
 
-    private static readonly Option<string> Protocol = WithDefault(
+    private static readonly Option<string> Protocol = Valued<string>(
         "--protocol",
-        "With --target http: http, or pb for Riak's Protocol Buffers API on the ports that 'dynamo up' assigns.",
-        "http").AcceptOnlyFromAmong("http", "pb");
+        "With --target http: http, or pb for Riak's Protocol Buffers API on the ports that 'dynamo up' assigns.")
+        .WithDefault("http").AcceptOnlyFromAmong("http", "pb");
 
-    private static readonly Option<string?> Contacts = new("--contacts")
-    {
-        Description = "With --target client: comma-separated Akka.Remote addresses (host:port) of some nodes.",
-        HelpName = "LIST",
-    };
+    private static readonly Option<string?> Contacts = Valued<string?>(
+        "--contacts", "LIST", "With --target client: comma-separated Akka.Remote addresses (host:port) of some nodes.");
 
-    private static readonly Option<FileInfo?> LoadProgram = new("--load-program")
-    {
-        Description = $"With --target client: the load generator. Default: {ClientLoad.ProgramName} next to this program.",
-        HelpName = "PATH",
-    };
+    private static readonly Option<FileInfo?> LoadProgram = Valued<FileInfo?>(
+        "--load-program", "PATH",
+        $"With --target client: the load generator. Default: {ClientLoad.ProgramName} next to this program.");
 
-    private static readonly Option<string?> Nodes = new("--nodes")
-    {
-        Description = "Comma-separated HTTP addresses of the nodes. Default: --url.",
-        HelpName = "URLS",
-    };
+    private static readonly Option<string?> Nodes =
+        Valued<string?>("--nodes", "URLS", "Comma-separated HTTP addresses of the nodes. Default: --url.");
 
-    private static readonly Option<string> MixName = new("--mix", "--workload")
-    {
-        Description = $"The workload: {string.Join(' ', Mix.All.Select(static m => m.Name))}.",
-        DefaultValueFactory = static _ => "a",
-    };
+    private static readonly Option<string> MixName =
+        Valued<string>("--mix", $"The workload: {string.Join(' ', Mix.All.Select(static m => m.Name))}.")
+            .WithAlias("--workload").WithDefault("a");
 
-    private static readonly Option<string> Choice = new("--key-choice", "--distribution")
-    {
-        Description = $"The key distribution: {string.Join(' ', BenchKeyDistribution.Names)}.",
-        DefaultValueFactory = static _ => "uniform",
-    };
+    private static readonly Option<string> Choice =
+        Valued<string>("--key-choice", $"The key distribution: {string.Join(' ', BenchKeyDistribution.Names)}.")
+            .WithAlias("--distribution").WithDefault("uniform");
 
-    private static readonly Option<long> Keys = WithDefault("--keys", "The number of keys.", 10_000L);
-    private static readonly Option<int> ValueBytes = WithDefault("--value-bytes", "The size of each value, in bytes.", 100);
-    private static readonly Option<int?> Clients = new("--clients")
-    {
-        Description = "Clients of a closed loop (64), or connections that an open loop may use (1000).",
-    };
+    private static readonly Option<long> Keys = Valued<long>("--keys", "The number of keys.").WithDefault(10_000);
+    private static readonly Option<int> ValueBytes = Valued<int>("--value-bytes", "The size of each value, in bytes.")
+        .WithDefault(100);
+    private static readonly Option<int?> Clients =
+        Valued<int?>("--clients", "Clients of a closed loop (64), or connections that an open loop may use (1000).");
 
-    private static readonly Option<string?> Rate = new("--rate")
-    {
-        Description = "Operations per second, or comma-separated phases of RATE:SECONDS.",
-        HelpName = "RATE",
-    };
+    private static readonly Option<string?> Rate =
+        Valued<string?>("--rate", "RATE", "Operations per second, or comma-separated phases of RATE:SECONDS.");
 
-    private static readonly Option<int> Seconds = WithDefault("--seconds", "The duration in seconds, unless --rate gives one per phase.", 30, "--duration");
-    private static readonly Option<int> WarmUp = WithDefault("--warm-up", "Seconds of unmeasured load before the run, at the first rate.", 5, "--warmup");
-    private static readonly Option<int> Timeout = WithDefault("--timeout", "The timeout of an operation, in seconds.", 15);
-    private static readonly Option<string> Bucket = WithDefault("--bucket", "The bucket: letters, digits, - and _.", "bench");
-    private static readonly Option<bool> NoLoad = new("--no-load") { Description = "Skip the initial write of every key." };
-    private static readonly Option<bool> FindLimit = new("--find-limit")
-    {
-        Description = "Find the cluster's capacity: double the clients every --seconds until throughput stops rising.",
-    };
+    private static readonly Option<int> Seconds =
+        Valued<int>("--seconds", "The duration in seconds, unless --rate gives one per phase.")
+            .WithAlias("--duration").WithDefault(30);
+    private static readonly Option<int> WarmUp =
+        Valued<int>("--warm-up", "Seconds of unmeasured load before the run, at the first rate.")
+            .WithAlias("--warmup").WithDefault(5);
+    private static readonly Option<int> Timeout = Valued<int>("--timeout", "The timeout of an operation, in seconds.")
+        .WithDefault(15);
+    private static readonly Option<string> Bucket = Valued<string>("--bucket", "The bucket: letters, digits, - and _.")
+        .WithDefault("bench");
+    private static readonly Option<bool> NoLoad = Flag("--no-load", "Skip the initial write of every key.");
+    private static readonly Option<bool> FindLimit = Flag(
+        "--find-limit",
+        "Find the cluster's capacity: double the clients every --seconds until throughput stops rising.");
 
     public static Command Create(Session session)
     {
@@ -106,9 +95,6 @@ internal static class BenchCommand
         command.SetAction((parse, cancel) => Run(session, parse, cancel));
         return command;
     }
-
-    private static Option<T> WithDefault<T>(string name, string description, T defaultValue, params string[] aliases) =>
-        new(name, aliases) { Description = description, DefaultValueFactory = _ => defaultValue };
 
     private static async Task<int> Run(Session session, ParseResult parse, CancellationToken cancel)
     {
@@ -175,6 +161,4 @@ internal static class BenchCommand
 
     private static long InRange(string option, long given, long min, long max) => given >= min && given <= max
         ? given : throw UsageError($"{option} is {given}; it must be {min} to {max}.");
-
-    private static CommandFailure UsageError(string message) => new(ExitCode.Usage, message);
 }

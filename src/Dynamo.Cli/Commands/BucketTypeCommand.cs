@@ -82,10 +82,9 @@ internal static class BucketTypeCommand
             foreach (var token in result.Tokens)
                 if (PropsCommand.Validate(token.Value) is { } error) result.AddError(error);
         });
-        var ifNotExists = new Option<bool>("--if-not-exists")
-        {
-            Description = "Succeed if the type already exists with the same properties, and fail if it has others.",
-        };
+        var ifNotExists = Flag(
+            "--if-not-exists",
+            "Succeed if the type already exists with the same properties, and fail if it has others.");
         var command = new DocumentedCommand(verb, summary, Details) { type, properties };
         if (verb == "create") command.Add(ifNotExists);
         return session.Bind(command, async (parse, node, cancel) =>
@@ -118,17 +117,16 @@ internal static class BucketTypeCommand
     {
         const string summary = "Reopen the keys of a consistent type that have lost a majority of their owners.";
         var type = new Argument<string>("TYPE") { Description = "The type.", Arity = ArgumentArity.ZeroOrOne };
-        var tables = new Option<bool>("--tables") { Description = "Reopen the tables of the DynamoDB API." };
-        var confirm = new Option<bool>("--confirm") { Description = "Confirm that acknowledged writes may be lost." };
+        var tables = Flag("--tables", "Reopen the tables of the DynamoDB API.");
+        var confirm = Flag("--confirm", "Confirm that acknowledged writes may be lost.");
         var command = new DocumentedCommand("accept-loss", summary, AcceptLossDetails) { type, tables, confirm };
         return session.Bind(command, async (parse, node, cancel) =>
         {
             if (parse.GetValue(tables) == parse.GetValue(type) is not null)
-                throw new CommandFailure(ExitCode.Usage, "Specify either TYPE or --tables.");
+                throw UsageError("Specify either TYPE or --tables.");
             var name = parse.GetValue(type) ?? TableType.Name;
             if (!parse.GetValue(confirm))
-                throw new CommandFailure(
-                    ExitCode.Usage,
+                throw UsageError(
                     "Accepting a loss can discard acknowledged writes, and parts of transactions. "
                     + (name == TableType.Name ? $"{RestorePlan.HistoryWarning} " : "") + "Add --confirm to proceed.");
             var body = new JsonObject { ["type"] = name };
@@ -187,7 +185,7 @@ internal static class BucketTypeCommand
         {
             var name = parse.GetValue(type)!;
             var found = (await node.Json(Types, cancel))["types"]!.AsArray().FirstOrDefault(t => (string?)t!["name"] == name)
-                ?? throw new CommandFailure(ExitCode.Failure, $"{name} is not an existing bucket type.");
+                ?? throw Failure($"{name} is not an existing bucket type.");
             if (session.WantsJson(parse))
             {
                 session.Terminal.Json(found);

@@ -38,14 +38,15 @@ internal static class CertificatesCommand
             DefaultValueFactory = _ => new DirectoryInfo("./certificates"),
             HelpName = "DIRECTORY",
         };
-        var name = new Option<string>("--name") { Description = "The name of the certificate and its file.", DefaultValueFactory = _ => "node", HelpName = "NAME" };
-        var host = new Option<string[]>("--host")
-        {
-            Description = "Add a subject alternative name (DNS name or IP address). Repeatable. localhost, 127.0.0.1 and ::1 are always included.",
-            HelpName = "HOST",
-        };
-        var days = new Option<int>("--days") { Description = $"The validity period in days, 1 to {CertificateOptions.MaxDays}.", DefaultValueFactory = _ => 365, HelpName = "N" };
-        var force = new Option<bool>("--force") { Description = "Replace an existing certificate. Keeps the CA and, without --host, the certificate's hosts." };
+        var name = Valued<string>("--name", "NAME", "The name of the certificate and its file.").WithDefault("node");
+        var host = Valued<string[]>(
+            "--host", "HOST",
+            "Add a subject alternative name (DNS name or IP address). Repeatable. "
+            + "localhost, 127.0.0.1 and ::1 are always included.");
+        var days = Valued<int>("--days", "N", $"The validity period in days, 1 to {CertificateOptions.MaxDays}.")
+            .WithDefault(365);
+        var force = Flag(
+            "--force", "Replace an existing certificate. Keeps the CA and, without --host, the certificate's hosts.");
         var command = new DocumentedCommand("create", "Create a certificate, and a CA if there is none.", Details, contactsNodes: false) { folder, name, host, days, force };
         command.SetAction(parse =>
         {
@@ -64,7 +65,7 @@ internal static class CertificatesCommand
                 Password = password,
                 Force = parse.GetValue(force),
             };
-            if (options.Check() is { } error) throw new CommandFailure(ExitCode.Usage, error);
+            if (options.Check() is { } error) throw UsageError(error);
             var madeAuthority = Make(options);
             if (session.WantsJson(parse)) Document(session.Terminal, options, madeAuthority);
             else Show(session.Terminal, options, madeAuthority);
@@ -81,7 +82,7 @@ internal static class CertificatesCommand
         }
         catch (CryptographicException fault)
         {
-            throw new CommandFailure(ExitCode.Failure, $"The CA in {options.Folder} cannot be used: {fault.Message}");
+            throw Failure($"The CA in {options.Folder} cannot be used: {fault.Message}");
         }
     }
 

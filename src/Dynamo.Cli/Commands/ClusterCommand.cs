@@ -185,8 +185,9 @@ internal static class ClusterCommitCommand
 
     public static Command Create(Session session)
     {
-        var basedOn = new Option<string>("--based-on", "--plan-id") { Description = "Commit only if the plan still has this id.", HelpName = "ID" };
-        var wait = new Option<bool>("--wait") { Description = "Wait until every node uses only the new ring." };
+        var basedOn = Valued<string>("--based-on", "ID", "Commit only if the plan still has this id.")
+            .WithAlias("--plan-id");
+        var wait = Flag("--wait", "Wait until every node uses only the new ring.");
         var command = new DocumentedCommand("commit", Summary, Details) { basedOn, wait };
         return session.Bind(command, async (parse, node, cancel) =>
         {

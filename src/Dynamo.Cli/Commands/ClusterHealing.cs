@@ -36,9 +36,7 @@ internal static class ClusterHealing
             {
                 var path = $"{ClusterCommand.Path}/healing/{target(parse)}";
                 var response = await node.Json(HttpMethod.Post, path, null, cancel);
-                if (session.WantsJson(parse)) session.Terminal.Json(response);
-                else session.Terminal.Text.WriteLine(result);
-                return ExitCode.Success;
+                return session.Print(parse, response, result);
             });
     }
 
@@ -48,6 +46,6 @@ internal static class ClusterHealing
         return unit > 0 && int.TryParse(text[..^1], NumberStyles.None, CultureInfo.InvariantCulture, out var count)
             && count > 0 && count * unit <= PauseHealingRequest.MaxDuration.TotalSeconds
                 ? count * unit
-                : throw new CommandFailure(ExitCode.Usage, $"'{text}' is not a duration from 1s to 7d, such as 4h.");
+                : throw UsageError($"'{text}' is not a duration from 1s to 7d, such as 4h.");
     }
 }

@@ -19,11 +19,7 @@ internal sealed class ClusterResize(Session session, ParseResult parse, NodeClie
 
     public static Command Grow(Session session)
     {
-        var nodes = new Argument<string[]>("NODE")
-        {
-            Description = "A node's name, or NAME=ZONE.",
-            Arity = ArgumentArity.OneOrMore,
-        };
+        var nodes = OneOrMore("NODE", "A node's name, or NAME=ZONE.");
         var command = new DocumentedCommand("grow", "Join those of the given nodes that are not members yet.", $"""
             {Common}
             Start the nodes first. One that never starts blocks later changes until 'dynamo cluster remove' removes it.
@@ -59,12 +55,10 @@ internal sealed class ClusterResize(Session session, ParseResult parse, NodeClie
     private static void CheckNames(IEnumerable<string> names)
     {
         if (names.FirstOrDefault(static name => !NodeId.TryParse(name, out _)) is { } invalid)
-            throw new CommandFailure(ExitCode.Usage, $"'{invalid}' is not a valid node name.");
+            throw UsageError($"'{invalid}' is not a valid node name.");
     }
 
     private static List<string> Names(MembershipDocument membership) => [.. membership.Nodes.Select(row => row.Name)];
-
-    private static CommandFailure Failure(string message) => new(ExitCode.Failure, message);
 
     private async Task<int> Join(string[] arguments)
     {
@@ -142,8 +136,6 @@ internal sealed class ClusterResize(Session session, ParseResult parse, NodeClie
     {
         var message = $"The members are {string.Join(", ", Names(membership))}.";
         if (!isAsWanted) throw Failure($"Another change was committed meanwhile; repeat the command. {message}");
-        if (session.WantsJson(parse)) session.Terminal.Json(new { Members = Names(membership) });
-        else session.Terminal.Text.WriteLine(message);
-        return ExitCode.Success;
+        return session.Print(parse, new { Members = Names(membership) }, message);
     }
 }

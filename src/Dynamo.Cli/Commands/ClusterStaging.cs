@@ -16,18 +16,11 @@ internal static class ClusterStaging
     public static Command Join(Session session)
     {
         var (node, by) = (Node("The new node."), By());
-        var weight = new Option<int>("--weight")
-        {
-            Description = $"Its capacity relative to the others, 1 to {MaxWeight}.",
-            HelpName = "N",
-            DefaultValueFactory = static _ => 1,
-        };
+        var weight = Valued<int>("--weight", "N", $"Its capacity relative to the others, 1 to {MaxWeight}.")
+            .WithDefault(1);
         weight.Validators.Add(static result => CheckWeight(result, result.Tokens));
-        var zone = new Option<string>("--zone")
-        {
-            Description = "The node's rack or data center. Replicas of a key are spread across zones.",
-            HelpName = "ZONE",
-        };
+        var zone = Valued<string>(
+            "--zone", "ZONE", "The node's rack or data center. Replicas of a key are spread across zones.");
         var command = new DocumentedCommand("join", "Stage adding a node to the cluster.", $"""
             Start the node before or soon after the commit. Its configuration must list the cluster's initial members, not
             itself. This change and later ones wait for it. 'dynamo up --embedded' starts the node automatically.
@@ -61,7 +54,7 @@ internal static class ClusterStaging
     public static Command Remove(Session session)
     {
         var (node, by) = (Node("The member."), By());
-        var force = new Option<bool>("--force") { Description = "Remove the node even if it is reachable. Data that only it holds is lost." };
+        var force = Flag("--force", "Remove the node even if it is reachable. Data that only it holds is lost.");
         var command = new DocumentedCommand("remove", "Stage removing a dead member.", $"""
             Its data is copied from the other replicas. For a running node use 'leave', which preserves data that only it holds.
 
@@ -80,7 +73,8 @@ internal static class ClusterStaging
     {
         var (old, by) = (Node("The member to replace, running or dead.", "OLD"), By());
         var replacement = Node("The new node.", "NEW");
-        var force = new Option<bool>("--force") { Description = "Treat the old node as dead even if it is reachable. Data that only it holds is lost." };
+        var force =
+            Flag("--force", "Treat the old node as dead even if it is reachable. Data that only it holds is lost.");
         var command = new DocumentedCommand("replace", "Stage replacing a member with a new node.", $"""
             The new node gets the partitions, the weight and the zone of the old one, and nothing else moves.
 
@@ -126,9 +120,7 @@ internal static class ClusterStaging
         return session.Bind(command, async (parse, node, cancel) =>
         {
             var response = await node.Json(HttpMethod.Post, $"{ClusterCommand.Path}/clear", null, cancel);
-            if (session.WantsJson(parse)) session.Terminal.Json(response);
-            else session.Terminal.Text.WriteLine("The staged changes were discarded.");
-            return ExitCode.Success;
+            return session.Print(parse, response, "The staged changes were discarded.");
         });
     }
 
@@ -153,17 +145,10 @@ internal static class ClusterStaging
         foreach (var change in staged) terminal.Text.WriteLine($"  {change.Sentence}");
     }
 
-    private static Argument<string> Node(string description, string name = "NODE")
-    {
-        var node = new Argument<string>(name) { Description = description };
-        node.Validators.Add(static result =>
-        {
-            // Otherwise a misspelled option would be taken for a node name.
-            foreach (var token in result.Tokens.Where(static t => t.Value.Length == 0 || t.Value.StartsWith('-')))
-                result.AddError($"'{token.Value}' is neither an option of this command nor a node name.");
-        });
-        return node;
-    }
+    // Without the check, a misspelled option would be taken for a node name.
+    private static Argument<string> Node(string description, string name = "NODE") =>
+        new Argument<string>(name) { Description = description }.Checked(static text =>
+            text is "" or ['-', ..] ? $"'{text}' is neither an option of this command nor a node name." : null);
 
     private static Option<string> By() => new("--by")
     {

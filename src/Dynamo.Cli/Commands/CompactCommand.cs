@@ -36,11 +36,9 @@ internal static class CompactCommand
                 StoreOwner.Preserving(folder, () => CompactedStore.Write(folder, parse.KeyFile(keyFile)));
             var name = File.Exists(EncryptedFiles.In(folder).Encrypted)
                 ? EncryptedFiles.StoreName : SqliteEngine.FileName;
-            if (session.WantsJson(parse))
-                session.Terminal.Json(new { Folder = folder, BytesBefore = before, BytesAfter = after });
-            else session.Terminal.Text.WriteLine(
+            return session.Print(
+                parse, new { Folder = folder, BytesBefore = before, BytesAfter = after },
                 $"{name} is now {after / 1048576.0:0.0} MiB; it was {before / 1048576.0:0.0} MiB.");
-            return ExitCode.Success;
         });
         return command;
     }

@@ -51,12 +51,9 @@ internal sealed class CopyCommand
     /// <summary>The retries of transient failures, which last longer than a node takes to restart.</summary>
     public static readonly TransientRetry Retry = new(TimeSpan.FromMinutes(1));
 
-    private readonly Option<string> _from = new("--from")
-    {
-        Description = "The URL of any node of the source, dynamodb+URL for DynamoDB, or a directory with backups.",
-        Required = true,
-        HelpName = "URL|DIR",
-    };
+    private readonly Option<string> _from = Valued<string>(
+        "--from", "URL|DIR",
+        "The URL of any node of the source, dynamodb+URL for DynamoDB, or a directory with backups.").AsRequired();
 
     private readonly Option<Uri?> _to = new("--to")
     {
@@ -65,12 +62,9 @@ internal sealed class CopyCommand
         CustomParser = Session.Address,
     };
 
-    private readonly Option<string> _notes = new("--notes", "--checkpoint")
-    {
-        Description = "The file that records what has been copied.",
-        HelpName = "FILE",
-        DefaultValueFactory = static _ => "dynamo-copy.notes",
-    };
+    private readonly Option<string> _notes =
+        Valued<string>("--notes", "FILE", "The file that records what has been copied.")
+            .WithAlias("--checkpoint").WithDefault("dynamo-copy.notes");
 
     private readonly Option<string[]> _types =
         Valued<string[]>("--type", "TYPE", "Copy this bucket type. Repeatable. Default: all that the source lists.");
@@ -263,7 +257,7 @@ internal sealed class CopyCommand
     {
         Reject(parse, "does not apply to DynamoDB", _types, _buckets, _sourceId, _undelete, _allTypes);
         if (Directory.Exists(options.CutoverFile))
-            throw new CommandFailure(ExitCode.Usage, "--cutover-file must name a file, not a directory.");
+            throw UsageError("--cutover-file must name a file, not a directory.");
         var (access, parallel) = (_sourceAccess.Read(parse), parse.GetValue(_parallel) ?? DefaultParallel);
         var streamsUrl = options.Follows ? parse.GetValue(_streams) ?? endpoint.StreamsUrl() : null;
         using var credentials = new SourceCredentials(endpoint.IsAwsWith(streamsUrl), _session.Terminal);
@@ -367,7 +361,7 @@ internal sealed class CopyCommand
     private static void Reject(ParseResult parse, string reason, params Option[] options)
     {
         if (Array.Find(options, option => parse.GetResult(option) is { Implicit: false }) is { } given)
-            throw new CommandFailure(ExitCode.Usage, $"{given.Name} {reason}. Omit it.");
+            throw UsageError($"{given.Name} {reason}. Omit it.");
     }
 
     private static CopyOptions WithOwnBackup(CopyOptions options, ICopySource source, DynamoSource target) =>
@@ -386,12 +380,7 @@ internal sealed class CopyCommand
     {
         if (source.Id != target.Id) return false;
         if (source is BackupSource backups) return target.Stores.SharesStoreWith(backups.Stores.Known) != false;
-        return target.Stores.SharesStoreWith(((DynamoSource)source).Stores.Known) == false ? false : throw new CommandFailure(
-            ExitCode.Usage, $"Both addresses belong to the cluster {target.Address}: there is nothing to copy.");
+        return target.Stores.SharesStoreWith(((DynamoSource)source).Stores.Known) == false ? false : throw UsageError(
+            $"Both addresses belong to the cluster {target.Address}: there is nothing to copy.");
     }
-
-    private static Option<T> Valued<T>(string name, string helpName, string description) =>
-        new(name) { Description = description, HelpName = helpName };
-
-    private static Option<bool> Flag(string name, string description) => new(name) { Description = description };
 }

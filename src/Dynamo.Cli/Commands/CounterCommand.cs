@@ -22,11 +22,7 @@ internal static class CounterCommand
     {
         var bucket = KeyArguments.Bucket();
         var key = KeyArguments.Key();
-        var add = new Option<long?>("--add")
-        {
-            Description = "Add this integer, which may be negative, and print the new value.",
-            HelpName = "N",
-        };
+        var add = Valued<long?>("--add", "N", "Add this integer, which may be negative, and print the new value.");
         var command = new DocumentedCommand("counter", Summary, Details) { bucket, key, add };
         var options = RequestOptions.ForCounter(command);
         return session.Bind(command, async (parse, node, cancel) =>
@@ -37,7 +33,7 @@ internal static class CounterCommand
                 : await node.Counter(b, k, options.Query(parse), cancel);
             if (session.WantsJson(parse)) session.Terminal.Json(new { Bucket = b, Key = k, Value = value });
             else if (value is not null) session.Terminal.Text.WriteLine(value.Value.ToString(CultureInfo.InvariantCulture));
-            return value is not null ? ExitCode.Success : throw new CommandFailure(ExitCode.Failure, $"{b}/{k} is not found.");
+            return value is not null ? ExitCode.Success : throw Failure($"{b}/{k} is not found.");
         });
     }
 }

@@ -1,4 +1,3 @@
-using System.CommandLine;
 using System.Text.Json.Nodes;
 using Dynamo.Cli.Http;
 
@@ -45,10 +44,6 @@ internal static class DataCommands
             return deleted ? ExitCode.Success : throw NotFound(b, k);
         });
     }
-
-    /// <summary>Creates an argument that takes one or more values.</summary>
-    public static Argument<string[]> OneOrMore(string name, string description) =>
-        new(name) { Description = description, Arity = ArgumentArity.OneOrMore };
 
     public static CommandFailure NotFound(string bucket, string key) =>
         new(ExitCode.Failure, $"{bucket}/{key} is not found.");

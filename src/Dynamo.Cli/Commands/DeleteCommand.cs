@@ -30,7 +30,7 @@ internal static class DeleteCommand
         var bucket = KeyArguments.Bucket();
         var key = KeyArguments.Key();
         key.Arity = ArgumentArity.ZeroOrOne;
-        var all = new Option<bool>("--all") { Description = "Delete every key of the bucket." };
+        var all = Flag("--all", "Delete every key of the bucket.");
         var context = KeyArguments.Context();
         var contextFile = KeyArguments.ContextFile("Read the context from a file written by get.");
         var command = new DocumentedCommand("delete", Summary, Details) { bucket, key, all, context, contextFile };
@@ -52,7 +52,7 @@ internal static class DeleteCommand
             var deleted = await node.Delete(b, k, options.Query(parse), given, cancel, mode);
             if (session.WantsJson(parse)) session.Terminal.Json(new { Bucket = b, Key = k, Deleted = deleted });
             if (!deleted) await TableHint.ForBucket(session.Terminal, node, b, cancel);
-            return deleted ? ExitCode.Success : throw new CommandFailure(ExitCode.Failure, $"{b}/{k} is not found.");
+            return deleted ? ExitCode.Success : throw Failure($"{b}/{k} is not found.");
         });
     }
 

@@ -31,14 +31,14 @@ internal static class DoctorCommand
 
     public static Command Create(Session session)
     {
-        var config = new Option<FileInfo>("--config") { Description = "The node's configuration file.", HelpName = "FILE" };
-        var settings = new Option<string[]>("--set") { Description = "Override a setting of the file. Repeatable.", HelpName = "KEY=VALUE" };
-        var program = new Option<FileInfo?>("--node-program") { Description = "The node program. Default: Dynamo.Node.dll next to this program.", HelpName = "PATH" };
-        var reference = new Option<bool>("--reference") { Description = "List every setting with its unit, range and default, without running checks." };
-        var production = new Option<bool>("--production")
-        {
-            Description = "Also check the production checklist, and fail on any warning. Requires --url.",
-        };
+        var config = Valued<FileInfo>("--config", "FILE", "The node's configuration file.");
+        var settings = Valued<string[]>("--set", "KEY=VALUE", "Override a setting of the file. Repeatable.");
+        var program = Valued<FileInfo?>(
+            "--node-program", "PATH", "The node program. Default: Dynamo.Node.dll next to this program.");
+        var reference =
+            Flag("--reference", "List every setting with its unit, range and default, without running checks.");
+        var production =
+            Flag("--production", "Also check the production checklist, and fail on any warning. Requires --url.");
         var command = new DocumentedCommand("doctor", Summary, Details)
         {
             config, settings, program, reference, production,
@@ -56,7 +56,7 @@ internal static class DoctorCommand
             var node = parse.GetValue(program)?.FullName ?? Path.Combine(AppContext.BaseDirectory, "Dynamo.Node.dll");
             var file = parse.GetValue(config);
             if ((file is not null || parse.GetValue(reference)) && !File.Exists(node))
-                throw new CommandFailure(ExitCode.Usage, $"{node} does not exist. Specify the node program with --node-program.");
+                throw UsageError($"{node} does not exist. Specify the node program with --node-program.");
             if (parse.GetValue(reference)) return await Reference(node, session, cancel);
             var (findings, isProduction) = (new List<Finding>(), parse.GetValue(production));
             var nodeConfig = file is null ? null
@@ -87,7 +87,7 @@ internal static class DoctorCommand
     private static async Task<int> Reference(string node, Session session, CancellationToken cancel)
     {
         var (code, text, error) = await RunNodeProgram(node, ["--reference"], cancel);
-        if (code != 0) throw new CommandFailure(ExitCode.Failure, $"{node} cannot list its settings: {error.Trim()}");
+        if (code != 0) throw Failure($"{node} cannot list its settings: {error.Trim()}");
         await session.Terminal.Text.WriteAsync(text);
         return ExitCode.Success;
     }

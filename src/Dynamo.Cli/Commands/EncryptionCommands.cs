@@ -37,16 +37,12 @@ internal static class EncryptionCommands
         """;
 
     /// <summary>Creates the option that names a stopped node's data directory.</summary>
-    public static Option<DirectoryInfo> DataOption() => new("--data", "--data-dir")
-    {
-        Description = "The node's data directory.",
-        Required = true,
-        HelpName = "DIRECTORY",
-    };
+    public static Option<DirectoryInfo> DataOption() =>
+        Valued<DirectoryInfo>("--data", "DIRECTORY", "The node's data directory.").WithAlias("--data-dir").AsRequired();
 
     /// <summary>Creates the option that names the operator's key file.</summary>
     public static Option<FileInfo?> KeyFileOption(string description = "The key file, if the store is encrypted.") =>
-        new("--encryption-key-file") { Description = description, HelpName = "FILE" };
+        Valued<FileInfo?>("--encryption-key-file", "FILE", description);
 
     /// <summary>Returns the path that a key file option names, or null if it is not given.</summary>
     /// <exception cref="CommandFailure">The file cannot be read or is invalid.</exception>
@@ -66,7 +62,7 @@ internal static class EncryptionCommands
         }
         catch (StorageOpenException fault)
         {
-            throw new CommandFailure(ExitCode.Failure, fault.Message);
+            throw Failure(fault.Message);
         }
     }
 
@@ -101,9 +97,7 @@ internal static class EncryptionCommands
         {
             var folder = parse.GetValue(data)!.FullName;
             var (keyId, message) = StoreOwner.Preserving(folder, () => convert(folder, parse.KeyFile(keyFile)!));
-            if (session.WantsJson(parse)) session.Terminal.Json(new { Folder = folder, EncryptionKeyId = keyId });
-            else session.Terminal.Text.WriteLine(message);
-            return ExitCode.Success;
+            return session.Print(parse, new { Folder = folder, EncryptionKeyId = keyId }, message);
         });
         return command;
     }

@@ -28,30 +28,22 @@ internal static class ExportCommand
     {
         var name = TableOptions.Name("--table", "The table to export.");
         name.Required = true;
-        var to = new Option<string>("--to")
-        {
-            Description = "An empty or missing directory, or a new file.",
-            HelpName = "PATH",
-            Required = true,
-        };
-        var from = new Option<DirectoryInfo?>("--from")
-        {
-            Description = "Read the table from the backups in this directory. Default: the cluster at --url.",
-            HelpName = "DIR",
-        };
+        var to = Valued<string>("--to", "PATH", "An empty or missing directory, or a new file.").AsRequired();
+        var from = Valued<DirectoryInfo?>(
+            "--from", "DIR", "Read the table from the backups in this directory. Default: the cluster at --url.");
         var keyFile = EncryptionCommands.KeyFileOption("The key file with which to read encrypted backups.");
         var command = new DocumentedCommand("export", Summary, Details) { name, to, from, keyFile };
         return session.Bind(command, async (parse, node, cancel) =>
         {
             var path = Files.Trim(parse.GetValue(to)!);
             if (path.Length == 0 || path.Contains("://", StringComparison.Ordinal))
-                throw new CommandFailure(ExitCode.Usage, "--to must be a path on this machine.");
+                throw UsageError("--to must be a path on this machine.");
             using ICopySource store = parse.GetValue(from) is { } backups
                 ? BackupSource.Open(backups.FullName, allowStale: false, parse.KeyFile(keyFile))
                 : (await CopyTarget.Open(node, session.Access(parse), CopyCommand.Retry, cancel)).Reader;
             var source = new StoredTables(store);
-            var table = await source.Describe(parse.GetValue(name)!, cancel) ?? throw new CommandFailure(
-                ExitCode.Failure, $"There is no table {parse.GetValue(name)} in {source.Name}.");
+            var table = await source.Describe(parse.GetValue(name)!, cancel) ?? throw Failure(
+                $"There is no table {parse.GetValue(name)} in {source.Name}.");
             TableSelection.RequireFilled(table);
 
             var isJson = session.WantsJson(parse);
@@ -74,7 +66,7 @@ internal static class ExportCommand
         await foreach (var page in source.Scan(table, position: null, cancel))
         {
             foreach (var error in page.Errors) report.Fail(TableSelection.Subject(table.Name), error);
-            if (!report.IsSuccess) throw new CommandFailure(ExitCode.Failure, "The export is incomplete.");
+            if (!report.IsSuccess) throw Failure("The export is incomplete.");
             foreach (var item in page.Items) yield return item;
             tally.Listed(page.Items.Count);
             report.Refresh();

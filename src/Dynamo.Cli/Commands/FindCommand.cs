@@ -29,9 +29,10 @@ internal static class FindCommand
         var field = new Argument<string>("FIELD") { Description = "The field, such as customer_bin, total_int or $key." };
         var from = new Argument<string>("TERM") { Description = "The term, or the start of a range." };
         var to = new Argument<string?>("TO") { Description = "The end of the range, inclusive.", Arity = ArgumentArity.ZeroOrOne };
-        var terms = new Option<bool>("--terms") { Description = "Print the term and a tab before each key." };
-        var limit = new Option<long?>("--limit") { Description = "Stop after this many matches.", HelpName = "N" };
-        var regex = new Option<string?>("--regex") { Description = "Keep only terms that match this PCRE regular expression (unanchored).", HelpName = "PATTERN" };
+        var terms = Flag("--terms", "Print the term and a tab before each key.");
+        var limit = Valued<long?>("--limit", "N", "Stop after this many matches.");
+        var regex = Valued<string?>(
+            "--regex", "PATTERN", "Keep only terms that match this PCRE regular expression (unanchored).");
         var command = new DocumentedCommand("find", Summary, Details) { bucket, field, from, to, terms, limit, regex };
         command.Validators.Add(result =>
         {

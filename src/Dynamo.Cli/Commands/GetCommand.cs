@@ -24,11 +24,7 @@ internal static class GetCommand
     {
         var bucket = KeyArguments.Bucket();
         var key = KeyArguments.Key();
-        var sibling = new Option<int?>("--sibling")
-        {
-            Description = "Print only this sibling, counting from 1.",
-            HelpName = "N",
-        };
+        var sibling = Valued<int?>("--sibling", "N", "Print only this sibling, counting from 1.");
         var contextFile = KeyArguments.ContextFile("Write the context to this file, for a later put or delete.");
         var command = new DocumentedCommand("get", Summary, Details) { bucket, key, sibling, contextFile };
         var options = RequestOptions.ForGet(command);
@@ -57,14 +53,13 @@ internal static class GetCommand
             session.Terminal.Json(
                 new { Bucket = bucket, Key = key, response.Context, response.Deleted, Siblings = Array.Empty<object>() });
         var reason = response.Deleted ? ": it was deleted" : "";
-        throw new CommandFailure(ExitCode.Failure, $"{bucket}/{key} is not found{reason}.");
+        throw Failure($"{bucket}/{key} is not found{reason}.");
     }
 
     private static KeyResponse SelectSibling(KeyResponse response, int number) =>
         number >= 1 && number <= response.Values.Count
             ? response with { Values = [response.Values[number - 1]] }
-            : throw new CommandFailure(
-                ExitCode.Failure, $"There is no sibling {number}; there are {response.Values.Count}.");
+            : throw Failure($"There is no sibling {number}; there are {response.Values.Count}.");
 }
 
 /// <summary>Formats a key's values as raw bytes, a table of siblings, or JSON.</summary>

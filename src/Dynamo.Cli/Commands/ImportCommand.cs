@@ -56,33 +56,18 @@ internal static class ImportCommand
         };
         var table = TableOptions.Name(
             "--table", "The table to import into, or one of several in the source. Default: those in the source.");
-        var format = new Option<string?>("--format")
-        {
-            Description = "The files' format: dynamodb-json, plain-json or csv. Default: DynamoDB JSON or CSV.",
-            HelpName = "FORMAT",
-        };
+        var format = Valued<string?>(
+            "--format", "FORMAT",
+            "The files' format: dynamodb-json, plain-json or csv. Default: DynamoDB JSON or CSV.");
         format.AcceptOnlyFromAmong(ReadContext.DynamoDbJson, ReadContext.PlainJson, ReadContext.Csv);
-        var types = new Option<string[]>("--column-type")
-        {
-            Description = "The type of a CSV column. Repeatable.",
-            HelpName = "NAME=TYPE",
-        };
-        var maxErrors = new Option<int?>("--max-errors")
-        {
-            Description = $"Print at most this many errors of items, and count the rest. Default: {DefaultMaxErrors}.",
-            HelpName = "COUNT",
-        };
-        var overwrite = new Option<bool>("--overwrite") { Description = "Replace the table's items that differ." };
-        var ifAbsent = new Option<bool>("--if-absent")
-        {
-            Description = "Keep the table's items that differ, without reporting them as errors.",
-        };
-        var dryRun = new Option<bool>("--dry-run") { Description = "Find errors and conflicts, without writing." };
-        var rate = new Option<int?>("--rate")
-        {
-            Description = "Write at most this many items per second. Default: no limit.",
-            HelpName = "ITEMS",
-        };
+        var types = Valued<string[]>("--column-type", "NAME=TYPE", "The type of a CSV column. Repeatable.");
+        var maxErrors = Valued<int?>(
+            "--max-errors", "COUNT",
+            $"Print at most this many errors of items, and count the rest. Default: {DefaultMaxErrors}.");
+        var overwrite = Flag("--overwrite", "Replace the table's items that differ.");
+        var ifAbsent = Flag("--if-absent", "Keep the table's items that differ, without reporting them as errors.");
+        var dryRun = Flag("--dry-run", "Find errors and conflicts, without writing.");
+        var rate = Valued<int?>("--rate", "ITEMS", "Write at most this many items per second. Default: no limit.");
         var command = new DocumentedCommand("import", Summary, Details)
         {
             from, table, overwrite, ifAbsent, dryRun, rate, format, types, maxErrors,
@@ -161,8 +146,7 @@ internal static class ImportCommand
             var end = column.LastIndexOf('=');
             var type = column[(end + 1)..].Trim().ToUpperInvariant();
             if (end > 0 && CsvCells.Types.Contains(type) && types.TryAdd(column[..end].Trim(), type)) continue;
-            throw new CommandFailure(
-                ExitCode.Usage,
+            throw UsageError(
                 $"--column-type takes NAME=TYPE once per column, with one of {string.Join(", ", CsvCells.Types)}.");
         }
 

@@ -14,17 +14,11 @@ internal static class KeyArguments
 
     public static Argument<string> Key() => NotEmpty("KEY", "The key, 1 byte to 4 KiB.");
 
-    public static Option<string?> Context() => new("--context")
-    {
-        Description = "The context from a get. The values that it returned are replaced.",
-        HelpName = "TOKEN",
-    };
+    public static Option<string?> Context() =>
+        Valued<string?>("--context", "TOKEN", "The context from a get. The values that it returned are replaced.");
 
-    public static Option<FileInfo?> ContextFile(string description) => new("--context-file")
-    {
-        Description = description,
-        HelpName = "FILE",
-    };
+    public static Option<FileInfo?> ContextFile(string description) =>
+        Valued<FileInfo?>("--context-file", "FILE", description);
 
     /// <summary>Returns the context given directly or in a file; null if neither was given.</summary>
     public static string? ReadContext(
@@ -35,24 +29,18 @@ internal static class KeyArguments
         {
             return mayBeEmpty || Files.Trim(given).Length > 0
                 ? Files.Trim(given)
-                : throw new CommandFailure(ExitCode.Usage, $"{context.Name} is empty. Nothing was sent.");
+                : throw UsageError($"{context.Name} is empty. Nothing was sent.");
         }
 
         if (parse.GetValue(file) is not { } path) return null;
         return Files.Trim(Files.ReadText(path)) is { Length: > 0 } read
             ? read
-            : throw new CommandFailure(ExitCode.Usage, $"{path} contains no context.");
+            : throw UsageError($"{path} contains no context.");
     }
 
-    private static Argument<string> NotEmpty(string name, string description)
-    {
-        var argument = new Argument<string>(name) { Description = description };
-        argument.Validators.Add(result =>
-        {
-            if (result.Tokens is [{ Value: "" }]) result.AddError($"{name} is empty.");
-        });
-        return argument;
-    }
+    private static Argument<string> NotEmpty(string name, string description) =>
+        new Argument<string>(name) { Description = description }
+            .Checked(text => text is "" ? $"{name} is empty." : null);
 }
 
 /// <summary>Reads and writes files named on the command line, reporting I/O failures as usage errors.</summary>
@@ -88,7 +76,7 @@ internal static class Files
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new CommandFailure(ExitCode.Usage, e.Message);
+            throw UsageError(e.Message);
         }
     }
 }

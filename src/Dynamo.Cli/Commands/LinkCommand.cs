@@ -85,10 +85,18 @@ internal static class LinkCommand
     {
         var name = Name("The local name for the remote cluster: 1 to 32 letters, digits, '-' or '_'.");
         var address = new Argument<Uri>("HOST:PORT") { Description = "The HTTP address of any node of the remote cluster.", CustomParser = Address };
-        var localName = new Option<string?>("--as", "--local-name") { Description = "The remote cluster's name for this cluster. Default: this cluster's own name.", HelpName = "NAME" };
-        var remoteNodes = new Option<string?>("--their-nodes", "--remote-nodes") { Description = "Comma-separated addresses at which this cluster reaches the remote nodes. Default: their advertised addresses.", HelpName = "HOST:PORT" };
-        var localNodes = new Option<string?>("--our-nodes", "--local-nodes") { Description = "Comma-separated addresses at which the remote cluster reaches this cluster's nodes.", HelpName = "HOST:PORT" };
-        var force = new Option<bool>("--force") { Description = "Link clusters that were linked before. Keys deleted since then may return." };
+        var localName = Valued<string?>(
+            "--as", "NAME", "The remote cluster's name for this cluster. Default: this cluster's own name.")
+            .WithAlias("--local-name");
+        var remoteNodes = Valued<string?>(
+            "--their-nodes", "HOST:PORT",
+            "Comma-separated addresses at which this cluster reaches the remote nodes. "
+            + "Default: their advertised addresses.").WithAlias("--remote-nodes");
+        var localNodes = Valued<string?>(
+            "--our-nodes", "HOST:PORT",
+            "Comma-separated addresses at which the remote cluster reaches this cluster's nodes.")
+            .WithAlias("--local-nodes");
+        var force = Flag("--force", "Link clusters that were linked before. Keys deleted since then may return.");
         var command = new DocumentedCommand("add", "Link this cluster with a remote cluster.", AddDetails) { name, address, localName, remoteNodes, localNodes, force };
         return session.Bind(command, async (parse, node, cancel) =>
         {
@@ -99,13 +107,14 @@ internal static class LinkCommand
             var (localCluster, remoteCluster) = (await local.Query(cancel), await remote.QueryAsRemote(cancel));
             var linkName = parse.GetValue(name)!;
             if (localCluster.Id == remoteCluster.Id)
-                throw new CommandFailure(ExitCode.Failure, $"Both addresses belong to the cluster {localCluster.Name}, or both clusters were created with the same configuration and have the same id.");
+                throw Failure($"Both addresses belong to the cluster {localCluster.Name}, "
+                    + "or both clusters were created with the same configuration and have the same id.");
             if (LinkCompatibility.CheckPartitions(localCluster.Partitions, linkName, remoteCluster.Partitions) is { } mismatch)
-                throw new CommandFailure(ExitCode.Failure, mismatch.Message);
+                throw Failure(mismatch.Message);
             var localSide = await local.ReadSide(session.CommandPrefix(parse), cancel);
             var remoteSide = await remote.ReadSide(remoteAccess.CommandPrefix(parse, parse.GetValue(address)), cancel);
             if (LinkCompatibility.Differences(localSide, linkName, remoteSide).ToList() is { Count: > 0 } differences)
-                throw new CommandFailure(ExitCode.Failure, string.Join('\n', differences));
+                throw Failure(string.Join('\n', differences));
 
             var unreplicated = (await local.ReadUnreplicated(cancel), await remote.ReadUnreplicated(cancel));
             var id = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8));
@@ -141,7 +150,8 @@ internal static class LinkCommand
             var localCluster = await local.Query(cancel);
             var linkName = parse.GetValue(name)!;
             if (localCluster.Link?.Name != linkName)
-                throw new CommandFailure(ExitCode.Failure, $"The cluster is not linked with {linkName}{(localCluster.Link is { } other ? $", but with {other.Name}" : "")}.");
+                throw Failure($"The cluster is not linked with {linkName}"
+                    + (localCluster.Link is { } other ? $", but with {other.Name}." : "."));
             string? remoteError = null;
             try
             {
@@ -279,16 +289,9 @@ internal static class LinkCommand
         _ => string.Create(CultureInfo.InvariantCulture, $"{link.BehindSeconds:0.0} s{(isLowerBound ? " or more" : "")}"),
     };
 
-    private static Argument<string> Name(string description)
-    {
-        var name = new Argument<string>("NAME") { Description = description };
-        name.Validators.Add(static result =>
-        {
-            foreach (var token in result.Tokens)
-                if (ClusterLink.ValidateName(token.Value) is { } error) result.AddError(error.Message);
-        });
-        return name;
-    }
+    private static Argument<string> Name(string description) =>
+        new Argument<string>("NAME") { Description = description }
+            .Checked(static text => ClusterLink.ValidateName(text)?.Message);
 
     // The scheme is optional.
     private static Uri Address(ArgumentResult result)

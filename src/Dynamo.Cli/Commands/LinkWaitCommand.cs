@@ -36,21 +36,18 @@ internal static class LinkWaitCommand
     public static Command Create(Session session)
     {
         var timeout = WaitCommand.TimeoutOption(DefaultTimeoutSeconds);
-        var allow = new Option<bool>("--allow-unreplicated")
-        {
-            Description = "Succeed although tables or consistent bucket types stay behind.",
-        };
+        var allow = Flag("--allow-unreplicated", "Succeed although tables or consistent bucket types stay behind.");
         var command = new DocumentedCommand("wait", Summary, Details) { timeout, allow };
         return session.Bind(command, async (parse, node, cancel) =>
         {
             var seconds = parse.GetValue(timeout);
             if (seconds is < 1 or > MaxTimeoutSeconds)
-                throw new CommandFailure(ExitCode.Usage, $"--timeout must be 1 to {MaxTimeoutSeconds}, not {seconds}.");
+                throw UsageError($"--timeout must be 1 to {MaxTimeoutSeconds}, not {seconds}.");
             var began = Time.GetTimestamp();
             using var local = new LinkedClusterClient(node, session.Access(parse));
             var cluster = await local.Query(cancel);
-            var link = cluster.Link ?? throw new CommandFailure(
-                ExitCode.Failure, $"The cluster {cluster.Name} is not linked. See 'dynamo link add --help'.");
+            var link = cluster.Link ?? throw Failure(
+                $"The cluster {cluster.Name} is not linked. See 'dynamo link add --help'.");
             var unreplicated = await local.ReadUnreplicated(cancel);
             var progress = new WaitProgress(session.Terminal.Error);
             var pending = IsBlocked() && unreplicated.Error is null

@@ -39,8 +39,7 @@ internal sealed class Listing
         if (!parse.GetValue(_nullTerminated))
             output.WriteLine(string.Join('\t', columns.Select(TerminalText.Escape)));
         else if (Array.Find(columns, static column => column.Contains('\0')) is { } ambiguous)
-            throw new CommandFailure(
-                ExitCode.Failure,
+            throw Failure(
                 $"'{TerminalText.Escape(ambiguous)}' contains a NUL byte, so -0 cannot print it. Use --json.");
         else
             output.Write(string.Join('\0', columns) + '\0');

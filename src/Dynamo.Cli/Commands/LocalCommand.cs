@@ -59,8 +59,8 @@ internal static class LocalCommand
     {
         var beside = Path.Combine(AppContext.BaseDirectory, UpCommand.NodeProgramName);
         var built = beside.Replace(OutputOf("Dynamo.Cli"), OutputOf("Dynamo.Node"), StringComparison.Ordinal);
-        return Array.Find([beside, built], File.Exists) ?? throw new CommandFailure(
-            ExitCode.Failure, $"{beside} is missing. In a checkout, run dotnet run --project src/Dynamo.Node -- local");
+        return Array.Find([beside, built], File.Exists) ?? throw Failure(
+            $"{beside} is missing. In a checkout, run dotnet run --project src/Dynamo.Node -- local");
 
         static string OutputOf(string project) => Path.Combine("src", project, "bin");
     }

@@ -42,7 +42,7 @@ internal static class MapCommand
         Func<IReadOnlyList<string>, (JsonObject Update, DynamoError? Error)> read)
     {
         var (bucket, key) = (KeyArguments.Bucket(), KeyArguments.Key());
-        var changes = DataCommands.OneOrMore(word, description);
+        var changes = OneOrMore(word, description);
         changes.Validators.Add(result =>
         {
             if (read([.. result.Tokens.Select(static token => token.Value)])

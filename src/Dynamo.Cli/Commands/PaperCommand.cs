@@ -35,18 +35,11 @@ internal static class PaperCommand
             + $"or {Everything} for those from the papers.",
     };
 
-    private static readonly Option<string> Out = new("--out")
-    {
-        Description = "The directory for the .csv and .svg files. It is created if necessary.",
-        HelpName = "DIR",
-        DefaultValueFactory = static _ => "./paper",
-    };
+    private static readonly Option<string> Out =
+        Valued<string>("--out", "DIR", "The directory for the .csv and .svg files. It is created if necessary.")
+            .WithDefault("./paper");
 
-    private static readonly Option<ulong> Seed = new("--seed")
-    {
-        Description = "The random seed.",
-        DefaultValueFactory = static _ => 1,
-    };
+    private static readonly Option<ulong> Seed = Valued<ulong>("--seed", "The random seed.").WithDefault(1UL);
 
     public static Command Create(Session session)
     {
@@ -56,7 +49,8 @@ internal static class PaperCommand
             var name = parse.GetValue(Name)!;
             var experiments = name == Everything
                 ? PaperExperiment.All
-                : [Simulations.FindExperiment(name) ?? throw UnknownExperiment(name)];
+                : [Simulations.FindExperiment(name)
+                    ?? throw UsageError($"There is no experiment {name}; --help lists them.")];
             var holds = true;
             foreach (var experiment in experiments)
             {
@@ -71,9 +65,6 @@ internal static class PaperCommand
         });
         return command;
     }
-
-    private static CommandFailure UnknownExperiment(string name) =>
-        new(ExitCode.Usage, $"There is no experiment {name}; --help lists them.");
 
     private static void Show(Terminal terminal, PaperExperiment experiment, PaperReport report, (string Csv, string Svg) files)
     {

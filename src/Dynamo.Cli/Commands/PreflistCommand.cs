@@ -26,9 +26,7 @@ internal static class PreflistCommand
             var (b, k) = (Uri.EscapeDataString(parse.GetValue(bucket)!), Uri.EscapeDataString(parse.GetValue(key)!));
             var type = node.BucketType is { } named ? $"?type={Uri.EscapeDataString(named)}" : "";
             var response = await node.Json<PreferenceListResponse>($"/admin/preflist/{b}/{k}{type}", cancel);
-            if (session.WantsJson(parse)) session.Terminal.Json(response);
-            else Show(session.Terminal, response);
-            return ExitCode.Success;
+            return session.Print(parse, response, () => Show(session.Terminal, response));
         });
     }
 

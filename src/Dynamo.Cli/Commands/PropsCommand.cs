@@ -41,25 +41,14 @@ internal static class PropsCommand
         return session.Bind(command, async (parse, node, cancel) =>
         {
             var response = await node.Json(Path(node, parse.GetValue(bucket)!), cancel);
-            if (session.WantsJson(parse)) session.Terminal.Json(response);
-            else Show(session, response["props"]);
-            return ExitCode.Success;
+            return session.Print(parse, response, () => Show(session, response["props"]));
         });
     }
 
     private static DocumentedCommand Set(Session session)
     {
         var bucket = KeyArguments.Bucket();
-        var pairs = new Argument<string[]>("NAME=VALUE")
-        {
-            Description = "The properties to set.",
-            Arity = ArgumentArity.OneOrMore,
-        };
-        pairs.Validators.Add(result =>
-        {
-            foreach (var token in result.Tokens)
-                if (Validate(token.Value) is { } error) result.AddError(error);
-        });
+        var pairs = OneOrMore("NAME=VALUE", "The properties to set.").Checked(Validate);
         var command = new DocumentedCommand("set", SetSummary, SetDetails) { bucket, pairs };
         return session.Bind(command, async (parse, node, cancel) =>
         {

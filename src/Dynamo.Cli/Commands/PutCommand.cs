@@ -35,37 +35,21 @@ internal static class PutCommand
             Description = "The value as UTF-8 text; - reads it from standard input.",
             Arity = ArgumentArity.ZeroOrOne,
         };
-        var file = new Option<FileInfo?>("--file")
-        {
-            Description = "Read the value from this file.",
-            HelpName = "FILE",
-        };
-        var type = new Option<string?>("--content-type")
-        {
-            Description = "The value's content type. Default: text/plain for VALUE, otherwise application/octet-stream.",
-            HelpName = "TYPE",
-        };
-        var meta = new Option<string[]>("--meta")
-        {
-            Description = "Store metadata with the value. Repeatable.",
-            HelpName = "NAME=TEXT",
-        };
-        var index = new Option<string[]>("--index")
-        {
-            Description = "Add a secondary index term for 'dynamo find': a string if FIELD ends with _bin, an integer if with _int. Repeatable.",
-            HelpName = "FIELD=TERM",
-        };
-        var ttl = new Option<string?>("--ttl")
-        {
-            Description = "The value's time to live, such as 90s, 20m, 12h or 7d. Default: the bucket's ttl.",
-            HelpName = "TIME",
-        };
+        var file = Valued<FileInfo?>("--file", "FILE", "Read the value from this file.");
+        var type = Valued<string?>(
+            "--content-type", "TYPE",
+            "The value's content type. Default: text/plain for VALUE, otherwise application/octet-stream.");
+        var meta = Valued<string[]>("--meta", "NAME=TEXT", "Store metadata with the value. Repeatable.");
+        var index = Valued<string[]>(
+            "--index", "FIELD=TERM",
+            "Add a secondary index term for 'dynamo find': "
+            + "a string if FIELD ends with _bin, an integer if with _int. Repeatable.");
+        var ttl = Valued<string?>(
+            "--ttl", "TIME", "The value's time to live, such as 90s, 20m, 12h or 7d. Default: the bucket's ttl.");
         var context = KeyArguments.Context();
         var contextFile = KeyArguments.ContextFile("Read the context from a file written by get.");
-        var returnBody = new Option<bool>("--returnbody", "--return-body")
-        {
-            Description = "Print the key's value after the write, including siblings.",
-        };
+        var returnBody = Flag("--returnbody", "Print the key's value after the write, including siblings.")
+            .WithAlias("--return-body");
         var command = new DocumentedCommand("put", Summary, Details)
         {
             bucket, key, value, file, type, meta, index, ttl, context, contextFile, returnBody,

@@ -32,11 +32,7 @@ internal static class ReloadCommand
 
     public static Command Create(Session session)
     {
-        var names = new Argument<string[]>("NODE")
-        {
-            Description = "The nodes to reload. Default: all.",
-            Arity = ArgumentArity.ZeroOrMore,
-        };
+        var names = ZeroOrMore("NODE", "The nodes to reload. Default: all.");
         var command = new DocumentedCommand("reload", Summary, Details) { names };
         return session.Bind(command, async (parse, node, cancel) =>
         {
@@ -60,8 +56,7 @@ internal static class ReloadCommand
             .DistinctBy(static member => member.Name).ToList();
         var known = all.ConvertAll(static member => member.Name);
         return names.Except(known).FirstOrDefault() is { } unknown
-            ? throw new CommandFailure(
-                ExitCode.Usage, $"There is no node {unknown} in the cluster. It has {string.Join(", ", known)}.")
+            ? throw UsageError($"There is no node {unknown} in the cluster. It has {string.Join(", ", known)}.")
             : all.FindAll(member => names.Length == 0 || names.Contains(member.Name));
     }
 
@@ -73,7 +68,7 @@ internal static class ReloadCommand
             using var client = (await connector.Connect(name, url, timeout: null, cancel)).Client;
             using var response = await client.SendUnchecked(HttpMethod.Post, ReloadPath, cancel, new JsonObject());
             if (response.StatusCode == HttpStatusCode.NotFound)
-                throw new CommandFailure(ExitCode.Failure, "Versions before 0.9.0 cannot reload. Restart the node.");
+                throw Failure("Versions before 0.9.0 cannot reload. Restart the node.");
             await response.EnsureSuccess(cancel);
             var body = JsonNode.Parse(await response.Content.ReadAsStringAsync(cancel))!;
             return new NodeReload(name, client.Deserialize<ReloadResult>(body, ReloadPath), ExitCode.Success);

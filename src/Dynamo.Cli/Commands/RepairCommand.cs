@@ -40,23 +40,13 @@ internal static class RepairCommand
 
     public static Command Create(Session session)
     {
-        var names = new Argument<string[]>("NODE")
-        {
-            Description = "The nodes to repair. Default: all.",
-            Arity = ArgumentArity.ZeroOrMore,
-        };
-        names.Validators.Add(static result =>
-        {
-            // Otherwise a misspelled option would be taken for a node name.
-            foreach (var token in result.Tokens.Where(static t => t.Value.StartsWith('-')))
-                result.AddError($"'{token.Value}' is neither an option of repair nor a node name.");
-        });
-        var noWait = new Option<bool>("--no-wait") { Description = "Start the repair without waiting for it to finish." };
-        var beforeReplacing = new Option<string>("--before-replacing")
-        {
-            Description = "Scrub all nodes but this one, whose disk is to be replaced. Failed comparisons are ignored.",
-            HelpName = "NODE",
-        };
+        // Without the check, a misspelled option would be taken for a node name.
+        var names = ZeroOrMore("NODE", "The nodes to repair. Default: all.").Checked(static text =>
+            text.StartsWith('-') ? $"'{text}' is neither an option of repair nor a node name." : null);
+        var noWait = Flag("--no-wait", "Start the repair without waiting for it to finish.");
+        var beforeReplacing = Valued<string>(
+            "--before-replacing", "NODE",
+            "Scrub all nodes but this one, whose disk is to be replaced. Failed comparisons are ignored.");
         var command = new DocumentedCommand("repair", Summary, Details) { names, noWait, beforeReplacing };
         return session.Bind(command, async (parse, node, cancel) =>
         {
@@ -102,16 +92,16 @@ internal static class RepairCommand
         var unknown = names.FirstOrDefault(name => cluster.Members.All(m => m.Name != name));
         var all = string.Join(", ", cluster.Members.Select(static m => m.Name));
         if (unknown is not null)
-            throw new CommandFailure(ExitCode.Usage, $"There is no node {unknown} in the cluster. Its members are {all}.");
+            throw UsageError($"There is no node {unknown} in the cluster. Its members are {all}.");
         return names.Length == 0 ? cluster.Members : cluster.Members.Where(m => names.Contains(m.Name));
     }
 
     private static List<MemberResponse> OtherMembers(ClusterResponse cluster, string[] names, string replaced)
     {
         if (names.Length > 0)
-            throw new CommandFailure(ExitCode.Usage, "--before-replacing selects all other nodes; omit NODE.");
+            throw UsageError("--before-replacing selects all other nodes; omit NODE.");
         return cluster.Members.Except(SelectMembers(cluster, [replaced])).ToList() is [_, ..] others ? others
-            : throw new CommandFailure(ExitCode.Failure, $"{replaced} is the only member. Back it up instead.");
+            : throw Failure($"{replaced} is the only member. Back it up instead.");
     }
 
     private static Task Watch(Terminal terminal, List<NodeRepair> repairs, CancellationToken cancel) => terminal.Pretty

@@ -129,7 +129,7 @@ internal sealed class ReplicaCommand(Session session)
         {
             var (client, seconds, named) = (new ReplicaClient(node), parse.GetValue(timeout), parse.GetValue(_tables));
             if (seconds is < 1 or > MaxTimeoutSeconds)
-                throw new CommandFailure(ExitCode.Usage, $"--timeout must be 1 to {MaxTimeoutSeconds}, not {seconds}.");
+                throw UsageError($"--timeout must be 1 to {MaxTimeoutSeconds}, not {seconds}.");
             var all = await client.Wait(
                 await client.Tables(named, cancel), TimeSpan.FromSeconds(seconds), new(session.Terminal.Error), cancel);
             var global = all.Where(static table => table is not { Regions: [], Pending: [] }).ToList();
@@ -154,7 +154,7 @@ internal sealed class ReplicaCommand(Session session)
     private DocumentedCommand Remove()
     {
         var region = new Argument<string>("REGION") { Description = "The lost region." };
-        var force = new Option<bool>("--force") { Description = "Confirm that its unreplicated writes are given up." };
+        var force = Flag("--force", "Confirm that its unreplicated writes are given up.");
         var command = new DocumentedCommand("remove", "Remove the replicas in a lost region.", RemoveDetails)
         {
             region, force,
@@ -163,8 +163,7 @@ internal sealed class ReplicaCommand(Session session)
             ? Change(
                 parse, node, (client, table) => client.Remove(table, name, cancel),
                 $"the replica in {name} is removed.", $"No table has a replica in {name} to remove.", cancel)
-            : throw new CommandFailure(
-                ExitCode.Usage,
+            : throw UsageError(
                 "This gives up the writes that only that region has, so it needs --force. If the region is running, "
                 + "delete its replica with 'aws dynamodb update-table --replica-updates' instead."));
         return command;
@@ -172,10 +171,9 @@ internal sealed class ReplicaCommand(Session session)
 
     private DocumentedCommand Promote()
     {
-        var partial = new Option<bool>("--accept-partial")
-        {
-            Description = "Also promote a replica that was never completed, and give up the items that it lacks.",
-        };
+        var partial = Flag(
+            "--accept-partial",
+            "Also promote a replica that was never completed, and give up the items that it lacks.");
         var command = new DocumentedCommand("promote", "Make detached replicas independent tables.", PromoteDetails)
         {
             partial,
@@ -209,7 +207,7 @@ internal sealed class ReplicaCommand(Session session)
         }
 
         if (changed.Count == 0)
-            throw new CommandFailure(ExitCode.Failure, string.Join('\n', problems.Distinct().DefaultIfEmpty(none)));
+            throw Failure(string.Join('\n', problems.Distinct().DefaultIfEmpty(none)));
         if (session.WantsJson(parse)) Terminal.Json(new { Tables = changed, Problems = problems });
         else foreach (var problem in problems) Terminal.Error.WriteLine($"! {problem}");
         return problems.Count == 0 ? ExitCode.Success : ExitCode.Failure;

@@ -37,17 +37,14 @@ internal static class RestoreCommand
 
     public static Command Create(Session session)
     {
-        var from = new Option<DirectoryInfo>("--from") { Description = "The backup of one node.", Required = true, HelpName = "DIRECTORY" };
-        var data = new Option<DirectoryInfo>("--data", "--data-dir") { Description = "The node's data directory.", Required = true, HelpName = "DIRECTORY" };
-        var whole = new Option<bool>("--whole-cluster") { Description = "Use the backup as the node's store. Only for restoring every node." };
-        var force = new Option<bool>("--force")
-        {
-            Description = "Restore even if data would be left out, or the whole cluster was linked to another one.",
-        };
-        var allowStale = new Option<bool>("--allow-stale")
-        {
-            Description = "Restore an older backup even if keys that were deleted before the newer ones may return.",
-        };
+        var from = Valued<DirectoryInfo>("--from", "DIRECTORY", "The backup of one node.").AsRequired();
+        var data = EncryptionCommands.DataOption();
+        var whole = Flag("--whole-cluster", "Use the backup as the node's store. Only for restoring every node.");
+        var force =
+            Flag("--force", "Restore even if data would be left out, or the whole cluster was linked to another one.");
+        var allowStale = Flag(
+            "--allow-stale",
+            "Restore an older backup even if keys that were deleted before the newer ones may return.");
         var keyFile = EncryptionCommands.KeyFileOption(
             "The key file, if the backup is encrypted. A plaintext backup is then restored encrypted.");
         var command = new DocumentedCommand("restore", Summary, Details, contactsNodes: false)
@@ -59,11 +56,11 @@ internal static class RestoreCommand
             var all = parse.GetValue(whole);
             var folder = Path.TrimEndingDirectorySeparator(parse.GetValue(from)!.FullName);
             if (BackupClusterFile.Read(folder) is { Members: [var first, ..] members })
-                throw new CommandFailure(ExitCode.Usage,
+                throw UsageError(
                     $"{folder} contains the backups of {string.Join(", ", members)}. "
                     + $"Specify one, such as {Path.Combine(folder, first)}.");
             if (!all && !parse.GetValue(force) && RestoreCheck.FindLoss(folder, parse.KeyFile(keyFile)) is { } loss)
-                throw new CommandFailure(ExitCode.Failure, loss);
+                throw Failure(loss);
             using var plan = new RestorePlan(folder, all, parse.GetValue(allowStale), parse.KeyFile(keyFile));
             var manifest = StoreOwner.Preserving(parse.GetValue(data)!.FullName, () => RestoredFolder.Write(
                 folder, parse.GetValue(data)!.FullName, all, parse.GetValue(force), parse.KeyFile(keyFile),

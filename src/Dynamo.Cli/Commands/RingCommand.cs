@@ -34,9 +34,7 @@ internal static class RingCommand
         return session.Bind(command, async (parse, node, cancel) =>
         {
             var ring = await node.Json<RingResponse>("/admin/ring", cancel);
-            if (session.WantsJson(parse)) session.Terminal.Json(new { ring.Partitions, ring.Owners });
-            else Draw(session.Terminal, ring);
-            return ExitCode.Success;
+            return session.Print(parse, new { ring.Partitions, ring.Owners }, () => Draw(session.Terminal, ring));
         });
     }
 

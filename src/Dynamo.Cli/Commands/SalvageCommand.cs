@@ -30,11 +30,10 @@ internal static class SalvageCommand
     public static Command Create(Session session)
     {
         var data = EncryptionCommands.DataOption();
-        var keepAll = new Option<bool>("--keep-all")
-        {
-            Description = "Keep replicated keys without checking with the other members. Deleted keys may return. "
-                + "Only if the other replicas are lost or damaged too.",
-        };
+        var keepAll = Flag(
+            "--keep-all",
+            "Keep replicated keys without checking with the other members. Deleted keys may return. "
+            + "Only if the other replicas are lost or damaged too.");
         var keyFile = EncryptionCommands.KeyFileOption();
         var command = new DocumentedCommand("salvage", Summary, Details, contactsNodes: false) { data, keepAll, keyFile };
         command.SetAction(parse =>

@@ -33,7 +33,7 @@ internal static class SetCommand
     private static DocumentedCommand Change(Session session, string verb, string summary)
     {
         var (bucket, key) = (KeyArguments.Bucket(), KeyArguments.Key());
-        var elements = DataCommands.OneOrMore("ELEMENT", $"The elements to {verb}.");
+        var elements = OneOrMore("ELEMENT", $"The elements to {verb}.");
         var command = new DocumentedCommand(verb, summary, Details) { bucket, key, elements };
         var (context, contextFile) =
             (KeyArguments.Context(), KeyArguments.ContextFile("Read the context from a file written by get."));
@@ -70,7 +70,7 @@ internal static class SetCommand
             var contains = await node.Data(b, k, query, cancel) is not null;
             if (session.WantsJson(parse)) session.Terminal.Json(new { Bucket = b, Key = k, Contains = contains });
             return contains ? ExitCode.Success
-                : throw new CommandFailure(ExitCode.Failure, $"{b}/{k} has no element {sought}.");
+                : throw Failure($"{b}/{k} has no element {sought}.");
         });
     }
 

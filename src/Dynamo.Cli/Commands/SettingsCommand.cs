@@ -36,11 +36,8 @@ internal static class SettingsCommand
     private static DocumentedCommand Set(Session session)
     {
         var pair = new Argument<string>("NAME=VALUE") { Description = "The setting, such as plus_in_keys=blank." };
-        pair.Validators.Add(static result =>
-        {
-            foreach (var token in result.Tokens)
-                if (Read(token.Value) is null) result.AddError($"'{token.Value}' is not a valid setting. Use {Plus}={Blank} or {Plus}={Literal}.");
-        });
+        pair.Checked(static text => Read(text) is not null ? null
+            : $"'{text}' is not a valid setting. Use {Plus}={Blank} or {Plus}={Literal}.");
         var command = new DocumentedCommand("set", "Change a cluster-wide setting.", SetDetails) { pair };
         return session.Bind(command, async (parse, node, cancel) =>
         {

@@ -29,57 +29,41 @@ internal static class SimulateCommand
           129  safety violation
         """;
 
-    private static readonly Option<ulong> Seed = new("--seed")
-    {
-        Description = "The random seed.",
-        DefaultValueFactory = static _ => 1,
-    };
+    private static readonly Option<ulong> Seed = Valued<ulong>("--seed", "The random seed.").WithDefault(1UL);
 
     private const int SeedsForMutant = 200;
 
-    private static readonly Option<int?> Seeds = new("--seeds")
-    {
-        Description = $"The number of seeds to run, starting at --seed. Default: 1, or with --mutant up to {SeedsForMutant} until one detects it.",
-    };
+    private static readonly Option<int?> Seeds = Valued<int?>(
+        "--seeds",
+        "The number of seeds to run, starting at --seed. "
+        + $"Default: 1, or with --mutant up to {SeedsForMutant} until one detects it.");
 
-    private static readonly Option<int?> Nodes = new("--nodes") { Description = "The number of nodes, 3 to 1000. Default: random." };
+    private static readonly Option<int?> Nodes =
+        Valued<int?>("--nodes", "The number of nodes, 3 to 1000. Default: random.");
 
-    private static readonly Option<int?> Ops = new("--ops")
-    {
-        Description = "The number of client operations. Default: random.",
-    };
+    private static readonly Option<int?> Ops =
+        Valued<int?>("--ops", "The number of client operations. Default: random.");
 
-    private static readonly Option<int> LongValues = new("--long-values")
-    {
-        Description = "Give one value in eight up to this many bytes, at most 1000000. Large values are stored separately from their keys.",
-        HelpName = "BYTES",
-    };
+    private static readonly Option<int> LongValues = Valued<int>(
+        "--long-values", "BYTES",
+        "Give one value in eight up to this many bytes, at most 1000000. "
+        + "Large values are stored separately from their keys.");
 
-    private static readonly Option<int> RoundTrip = new("--round-trip")
-    {
-        Description = "Spread the nodes over three regions with this round-trip time between them, at most 10000.",
-        HelpName = "MILLISECONDS",
-    };
+    private static readonly Option<int> RoundTrip = Valued<int>(
+        "--round-trip", "MILLISECONDS",
+        "Spread the nodes over three regions with this round-trip time between them, at most 10000.");
 
-    private static readonly Option<string?> Bug = new("--mutant")
-    {
-        Description = "Inject a bug; see --mutants.",
-        HelpName = "NAME",
-    };
+    private static readonly Option<string?> Bug = Valued<string?>("--mutant", "NAME", "Inject a bug; see --mutants.");
 
-    private static readonly Option<bool> Trace = new("--trace") { Description = "Print every event." };
+    private static readonly Option<bool> Trace = Flag("--trace", "Print every event.");
 
-    private static readonly Option<bool> Bugs = new("--mutants")
-    {
-        Description = "List the bugs that can be injected, and the profile that detects each.",
-    };
+    private static readonly Option<bool> Bugs =
+        Flag("--mutants", "List the bugs that can be injected, and the profile that detects each.");
 
-    private static readonly Option<string?> Profile = new("--profile")
-    {
-        Description = $"The fault profile: {string.Join(' ', Simulations.Profiles.Select(static p => p.Name))}. "
-            + "Default: swarm, or the mutant's own profile.",
-        HelpName = "NAME",
-    };
+    private static readonly Option<string?> Profile = Valued<string?>(
+        "--profile", "NAME",
+        $"The fault profile: {string.Join(' ', Simulations.Profiles.Select(static p => p.Name))}. "
+        + "Default: swarm, or the mutant's own profile.");
 
     public static Command Create(Session session)
     {
@@ -88,8 +72,6 @@ internal static class SimulateCommand
             parse.GetValue(Bugs) ? ListBugs(session.Terminal, session.WantsJson(parse)) : Run(session.Terminal, parse));
         return command;
     }
-
-    private static CommandFailure UsageError(string message) => new(ExitCode.Usage, message);
 
     private static int ListBugs(Terminal terminal, bool asJson)
     {

@@ -31,12 +31,9 @@ internal static class SqlCommand
     public static Command Create(Session session)
     {
         var text = new Argument<string>("STATEMENT") { Description = "One SELECT, INSERT, UPDATE or DELETE." };
-        var parameters = new Option<string?>("--parameters")
-        {
-            Description = "The values of the statement's question marks, as an array in DynamoDB JSON.",
-            HelpName = "JSON",
-        };
-        var limit = new Option<int?>("--limit") { Description = "Print at most this many items.", HelpName = "N" };
+        var parameters = Valued<string?>(
+            "--parameters", "JSON", "The values of the statement's question marks, as an array in DynamoDB JSON.");
+        var limit = Valued<int?>("--limit", "N", "Print at most this many items.");
         var command = new DocumentedCommand("sql", Summary, Details) { text, parameters, limit };
         command.Validators.Add(result =>
         {

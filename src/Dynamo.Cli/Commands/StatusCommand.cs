@@ -35,7 +35,7 @@ internal static class StatusCommand
 
     public static Command Create(Session session)
     {
-        var verbose = new Option<bool>("--verbose") { Description = "Also list the findings that follow from others." };
+        var verbose = Flag("--verbose", "Also list the findings that follow from others.");
         var command = new DocumentedCommand("status", Summary, Details) { verbose };
         return session.Bind(command, async (parse, node, cancel) =>
         {

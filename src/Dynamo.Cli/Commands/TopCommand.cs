@@ -28,8 +28,8 @@ internal static class TopCommand
         {
             var path = $"/admin/top?minutes={Read(parse, minutes, TopReport.MaxMinutes)}"
                 + $"&limit={Read(parse, limit, TopReport.MaxRows)}";
-            var json = await node.JsonIfFound(HttpMethod.Get, path, cancel) ?? throw new CommandFailure(
-                ExitCode.Failure, $"{node.Url} has no /admin/top. It needs a node of version 0.8.0 or later.");
+            var json = await node.JsonIfFound(HttpMethod.Get, path, cancel) ?? throw Failure(
+                $"{node.Url} has no /admin/top. It needs a node of version 0.8.0 or later.");
             var report = node.Deserialize<TopReport>(json, path);
             if (session.WantsJson(parse)) session.Terminal.Json(json);
             else Print(session.Terminal, report);
@@ -45,7 +45,7 @@ internal static class TopCommand
     private static int Read(ParseResult parse, Option<int> option, int max) =>
         parse.GetValue(option) is var value && value >= 1 && value <= max
             ? value
-            : throw new CommandFailure(ExitCode.Usage, $"{option.Name} is {value}; it must be 1 to {max}.");
+            : throw UsageError($"{option.Name} is {value}; it must be 1 to {max}.");
 
     private static void Print(Terminal terminal, TopReport report)
     {

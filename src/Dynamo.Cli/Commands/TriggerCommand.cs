@@ -65,11 +65,9 @@ internal sealed class TriggerCommand(Session session)
 
     private static Member From()
     {
-        var from = new Option<string?>("--from")
-        {
-            Description = "The first record: latest (the default), start, or a time, which is UTC without an offset.",
-            HelpName = "POSITION",
-        };
+        var from = Valued<string?>(
+            "--from", "POSITION",
+            "The first record: latest (the default), start, or a time, which is UTC without an offset.");
         return new(from, (parse, request) =>
         {
             var text = parse.GetValue(from);
@@ -77,8 +75,8 @@ internal sealed class TriggerCommand(Session session)
             else if (DateTimeOffset.TryParseExact(
                 text, TimeFormats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time))
                 request["FromTime"] = time.ToUnixTimeMilliseconds() / 1000m;
-            else throw new CommandFailure(
-                ExitCode.Usage, $"--from must be latest, start or a time such as 2026-05-04T09:30:00Z, not '{text}'.");
+            else throw UsageError(
+                $"--from must be latest, start or a time such as 2026-05-04T09:30:00Z, not '{text}'.");
         });
     }
 
@@ -117,8 +115,7 @@ internal sealed class TriggerCommand(Session session)
         var triggers = (await node.Tables.Administer<List<TriggerSummary>>("ListTriggers", request, cancel))!;
         if (triggers.Find(trigger => trigger.Name == name && !trigger.TableDeleted) is
             { State: TriggerSummary.Paused or TriggerSummary.Stopped } idle)
-            throw new CommandFailure(
-                ExitCode.Failure, $"The trigger {name} exists, but is {idle.State}. See 'dynamo trigger list'.");
+            throw Failure($"The trigger {name} exists, but is {idle.State}. See 'dynamo trigger list'.");
     }
 
     private DocumentedCommand Change(
@@ -134,9 +131,7 @@ internal sealed class TriggerCommand(Session session)
             foreach (var member in members) member.Write(parse, request);
             await node.Tables.Administer<bool>(operation, request, cancel);
             if (verb == "create") await RequireRunning(node, table, name, cancel);
-            if (session.WantsJson(parse)) session.Terminal.Json(new { table, name });
-            else session.Terminal.Text.WriteLine($"{done} the trigger {name} of {table}.");
-            return ExitCode.Success;
+            return session.Print(parse, new { table, name }, $"{done} the trigger {name} of {table}.");
         });
     }
 
@@ -148,7 +143,7 @@ internal sealed class TriggerCommand(Session session)
             Examples:
               dynamo trigger list --table orders
             """;
-        var table = new Option<string?>("--table") { Description = "List only this table's.", HelpName = "NAME" };
+        var table = Valued<string?>("--table", "NAME", "List only this table's.");
         var command = new DocumentedCommand("list", "Show each trigger's state, lag and error.", details) { table };
         BindList(command, table);
         return command;

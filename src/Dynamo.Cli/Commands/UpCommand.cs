@@ -40,53 +40,33 @@ internal static class UpCommand
     /// <param name="nodeDirectory">The directory of the default node program, or null for that of this program.</param>
     public static Command Create(Session session, string? nodeDirectory = null)
     {
-        var nodes = new Option<int>("--nodes")
-        {
-            Description = $"The number of nodes, 1 to {UpOptions.MaxNodes}.",
-            DefaultValueFactory = _ => 3,
-            HelpName = "N",
-        };
-        var http = new Option<int>("--http", "--http-port")
-        {
-            Description = "The first node's HTTP port; 0 picks free ports.",
-            DefaultValueFactory = _ => UpOptions.DefaultHttp,
-            HelpName = "PORT",
-        };
-        var dynamoDb = new Option<string?>("--dynamodb")
-        {
-            Description = "The first node's DynamoDB port, 0 for any, or off. Default: 8000; off with another --http.",
-            HelpName = "PORT",
-        };
+        var nodes = Valued<int>("--nodes", "N", $"The number of nodes, 1 to {UpOptions.MaxNodes}.").WithDefault(3);
+        var http = Valued<int>("--http", "PORT", "The first node's HTTP port; 0 picks free ports.")
+            .WithAlias("--http-port").WithDefault(UpOptions.DefaultHttp);
+        var dynamoDb = Valued<string?>(
+            "--dynamodb", "PORT",
+            "The first node's DynamoDB port, 0 for any, or off. Default: 8000; off with another --http.");
         var data = new Option<DirectoryInfo>("--data", "--data-dir")
         {
             Description = "The data directory, with one subdirectory per node.",
             DefaultValueFactory = _ => new DirectoryInfo("./data"),
             HelpName = "DIRECTORY",
         };
-        var engine = new Option<string>("--engine")
-        {
-            Description = "The storage engine: on disk, on disk with a write buffer (see dw), or in memory only.",
-            DefaultValueFactory = _ => "sqlite",
-        };
+        var engine = Valued<string>(
+            "--engine", "The storage engine: on disk, on disk with a write buffer (see dw), or in memory only.")
+            .WithDefault("sqlite");
         engine.AcceptOnlyFromAmong("sqlite", "buffered", "memory");
-        var partitions = new Option<int>("--partitions")
-        {
-            Description = "Partitions of the ring, a power of two from 8 to 65536; fixed when the cluster is created.",
-            DefaultValueFactory = _ => 256,
-            HelpName = "Q",
-        };
-        var regions = new Option<int?>("--regions") { Description = "The number of regions, 1 to 5.", HelpName = "N" };
-        var embedded = new Option<bool>("--embedded") { Description = "Run all nodes inside this process." };
-        var program = new Option<FileInfo?>("--node-program")
-        {
-            Description = $"The node program. Default: {NodeProgramName} next to this program.",
-            HelpName = "PATH",
-        };
-        var targets = new Option<string[]>("--trigger-target")
-        {
-            Description = "A URL prefix that stream triggers may call, besides loopback URLs. Repeatable.",
-            HelpName = "URL",
-        };
+        var partitions = Valued<int>(
+            "--partitions", "Q",
+            "Partitions of the ring, a power of two from 8 to 65536; fixed when the cluster is created.")
+            .WithDefault(256);
+        var regions = Valued<int?>("--regions", "N", "The number of regions, 1 to 5.");
+        var embedded = Flag("--embedded", "Run all nodes inside this process.");
+        var program = Valued<FileInfo?>(
+            "--node-program", "PATH", $"The node program. Default: {NodeProgramName} next to this program.");
+        var targets = Valued<string[]>(
+            "--trigger-target", "URL",
+            "A URL prefix that stream triggers may call, besides loopback URLs. Repeatable.");
         var command = new DocumentedCommand("up", Summary, Details, contactsNodes: false)
         {
             nodes, http, dynamoDb, data, embedded, engine, partitions, regions, targets, program,
@@ -114,7 +94,7 @@ internal static class UpCommand
             options = Ports.Pick(options, output.Regions);
             Check(options);
             if (output.Regions > 1 && nodeProgram is null)
-                throw new CommandFailure(ExitCode.Usage, "--regions needs node processes, so omit --embedded.");
+                throw UsageError("--regions needs node processes, so omit --embedded.");
             if (nodeProgram is null && UpRegions.CountIn(options.Data) is > 1 and var stored)
                 await session.Terminal.Error.WriteLineAsync(
                     $"{options.Data} has {stored} regions, but an embedded cluster runs only the first. "
@@ -146,15 +126,14 @@ internal static class UpCommand
         List<int> ports = [.. options.IndexesToStart.Select(options.HttpPort)];
         if (program is not null) ports.AddRange(options.IndexesToStart.Select(options.RemotePort));
         if (ports.Max() > 65535)
-            throw new CommandFailure(
-                ExitCode.Usage,
+            throw UsageError(
                 $"--http must be at most {65535 - UpOptions.RemoteOffset - options.Names.Count + 1}: "
                 + $"each node also listens on its HTTP port + {UpOptions.RemoteOffset}.");
-        if (Ports.InUse(ports) is { } message) throw new CommandFailure(ExitCode.Failure, message);
+        if (Ports.InUse(ports) is { } message) throw Failure(message);
         if (program is not null && !NodeLaunch.SupportsRiak(program)) options = options with { HasRiak = false };
         if (Ports.InUse(options.IndexesToStart.Select(options.RiakPort).OfType<int>()) is { } taken)
         {
-            output.Progress($"{taken} The nodes start without the Protocol Buffers API.");
+            output.PrintError($"{taken} The nodes start without the Protocol Buffers API.");
             options = options with { HasRiak = false };
         }
 
@@ -165,7 +144,7 @@ internal static class UpCommand
         else
         {
             if (options.DynamoDb is not (null or DynamoDbOption.Off))
-                output.Progress($"{program} is too old to serve the DynamoDB API. The nodes start without it.");
+                output.PrintError($"{program} is too old to serve the DynamoDB API. The nodes start without it.");
             options = options with { WithoutDynamoDb = [.. options.IndexesToStart] };
         }
 
@@ -175,9 +154,10 @@ internal static class UpCommand
     private static async Task<int> Run(UpOptions options, string? program, UpOutput output, CancellationToken stop)
     {
         UpDataDirectory.Save(options);
-        output.Progress($"Starting {string.Join(", ", options.IndexesToStart.Select(index => options.Names[index]))}.");
+        output.PrintError(
+            $"Starting {string.Join(", ", options.IndexesToStart.Select(index => options.Names[index]))}.");
         foreach (var name in options.Existing?.Elsewhere ?? [])
-            output.Progress($"{name} is a member, but its data directory is elsewhere. Start it separately.");
+            output.PrintError($"{name} is a member, but its data directory is elsewhere. Start it separately.");
         if (program is null) return await EmbeddedUp.Run(options, output, stop);
         await using var cluster = new AkkaUp(program, options, output);
         return await cluster.Run(stop);
@@ -185,13 +165,13 @@ internal static class UpCommand
 
     private static void Check(UpOptions options)
     {
-        if (options.Validate() is { } error) throw new CommandFailure(ExitCode.Usage, error.Message);
+        if (options.Validate() is { } error) throw UsageError(error.Message);
     }
 
     /// <summary>Returns the node program to start; null to run the nodes in this process.</summary>
     private static string? NodeProgram(FileInfo? named, string? directory, UpOutput output)
     {
-        if (named is { Exists: false }) throw new CommandFailure(ExitCode.Usage, $"{named.FullName} does not exist.");
+        if (named is { Exists: false }) throw UsageError($"{named.FullName} does not exist.");
         if (named is not null) return named.FullName;
         var defaultPath = Path.Combine(directory ?? AppContext.BaseDirectory, NodeProgramName);
         if (File.Exists(defaultPath)) return defaultPath;

@@ -55,21 +55,19 @@ internal static class UpgradeCommand
 
     private static DocumentedCommand Finalization(Session session)
     {
-        var confirm = new Option<bool>("--confirm") { Description = "Confirm that the upgrade becomes permanent." };
+        var confirm = Flag("--confirm", "Confirm that the upgrade becomes permanent.");
         var command = new DocumentedCommand("finalize", "Make an upgrade permanent.", FinalizeDetails) { confirm };
         return session.Bind(command, async (parse, node, cancel) =>
         {
             if (!parse.GetValue(confirm))
-                throw new CommandFailure(ExitCode.Usage, "Finalizing cannot be undone. Add --confirm to proceed.");
-            var status = await ReadStatus(node, cancel) ?? throw new CommandFailure(
-                ExitCode.Failure, $"The node at {node.Url.Authority} runs an older version. Upgrade every member first.");
+                throw UsageError("Finalizing cannot be undone. Add --confirm to proceed.");
+            var status = await ReadStatus(node, cancel) ?? throw Failure(
+                $"The node at {node.Url.Authority} runs an older version. Upgrade every member first.");
 
             // During a rollout, the node may still run the release before this command's.
             var level = Math.Max(FormatLevel.Newest, node.Deserialize<Member>(status, Path).ProtocolLevel ?? 0);
             var response = await node.Json(HttpMethod.Post, $"{Path}?level={level}", null, cancel);
-            if (session.WantsJson(parse)) session.Terminal.Json(response);
-            else session.Terminal.Text.WriteLine($"Finalized. Every member has stored protocol level {level}.");
-            return ExitCode.Success;
+            return session.Print(parse, response, $"Finalized. Every member has stored protocol level {level}.");
         });
     }
 

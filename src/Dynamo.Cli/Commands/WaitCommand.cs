@@ -59,22 +59,16 @@ internal static class WaitCommand
     private const int DefaultTimeoutSeconds = 600, MaxTimeoutSeconds = 7 * 86_400;
 
     /// <summary>Creates the <c>--timeout</c> option of the other commands that wait.</summary>
-    public static Option<int> TimeoutOption(int defaultSeconds) => new("--timeout")
-    {
-        Description = "Give up after this many seconds.",
-        HelpName = "SECONDS",
-        DefaultValueFactory = _ => defaultSeconds,
-    };
+    public static Option<int> TimeoutOption(int defaultSeconds) =>
+        Valued<int>("--timeout", "SECONDS", "Give up after this many seconds.").WithDefault(defaultSeconds);
 
     public static Command Create(Session session) =>
         new DocumentedCommand("wait", Summary, Details) { SafeToStop(session), HasData(session) };
 
     private static DocumentedCommand SafeToStop(Session session)
     {
-        var allowDowntime = new Option<bool>("--allow-downtime")
-        {
-            Description = "Ignore data that has too few replicas to stay available without the node.",
-        };
+        var allowDowntime =
+            Flag("--allow-downtime", "Ignore data that has too few replicas to stay available without the node.");
         var command = new DocumentedCommand(
             "safe-to-stop", "Wait until the cluster can do without a node.", StopDetails + ExitCodes) { allowDowntime };
         Bind(session, command, "The nodes to stop. Default: any one node.", (parse, _, name, _) => Task.FromResult(
@@ -100,26 +94,18 @@ internal static class WaitCommand
         Session session, Command command, string nodeHelp,
         Func<ParseResult, NodeClient, string?, CancellationToken, Task<string>> pathOf)
     {
-        var name = new Argument<string[]>("NODE") { Description = nodeHelp, Arity = ArgumentArity.ZeroOrMore };
-        name.Validators.Add(static result =>
-        {
-            // Otherwise a misspelled option would be taken for a node name.
-            foreach (var token in result.Tokens.Where(static token => token.Value is "" or ['-', ..]))
-                result.AddError($"'{token.Value}' is neither an option nor a node name.");
-        });
-        var timeout = new Option<int>("--timeout")
-        {
-            Description = "Give up after this many seconds. With 0, check once.",
-            HelpName = "SECONDS",
-            DefaultValueFactory = static _ => DefaultTimeoutSeconds,
-        };
+        // Without the check, a misspelled option would be taken for a node name.
+        var name = ZeroOrMore("NODE", nodeHelp).Checked(static text =>
+            text is "" or ['-', ..] ? $"'{text}' is neither an option nor a node name." : null);
+        var timeout = Valued<int>("--timeout", "SECONDS", "Give up after this many seconds. With 0, check once.")
+            .WithDefault(DefaultTimeoutSeconds);
         command.Add(name);
         command.Add(timeout);
         session.Bind(command, async (parse, node, cancel) =>
         {
             var seconds = parse.GetValue(timeout);
             if (seconds is < 0 or > MaxTimeoutSeconds)
-                throw new CommandFailure(ExitCode.Usage, $"--timeout must be 0 to {MaxTimeoutSeconds}, not {seconds}.");
+                throw UsageError($"--timeout must be 0 to {MaxTimeoutSeconds}, not {seconds}.");
             var (safety, terminal) = (new SafetyClient(node, session.Access(parse)), session.Terminal);
 
             // Releases before 0.8.0 reject a list, whereas they would check only the first of repeated parameters.

@@ -48,21 +48,13 @@ internal static class WatchCommand
             HelpName = "URL",
             CustomParser = Session.Address,
         };
-        var fromStart = new Option<bool>("--from-start")
-        {
-            Description = "Start with the oldest changes that the table's stream retains. Default: start now.",
-        };
-        var prefix = new Option<string?>("--prefix")
-        {
-            Description = "Report only keys that start with this text.",
-            HelpName = "TEXT",
-        };
-        var cursor = new Option<string?>("--cursor")
-        {
-            Description = "Resume from a cursor that --json printed for the same bucket and prefix. Default: start now.",
-            HelpName = "CURSOR",
-        };
-        var limit = new Option<long?>("--limit") { Description = "Exit after this many changes.", HelpName = "N" };
+        var fromStart =
+            Flag("--from-start", "Start with the oldest changes that the table's stream retains. Default: start now.");
+        var prefix = Valued<string?>("--prefix", "TEXT", "Report only keys that start with this text.");
+        var cursor = Valued<string?>(
+            "--cursor", "CURSOR",
+            "Resume from a cursor that --json printed for the same bucket and prefix. Default: start now.");
+        var limit = Valued<long?>("--limit", "N", "Exit after this many changes.");
         var command = new DocumentedCommand("watch", Summary, Details)
         {
             bucket, prefix, cursor, limit, table, endpoint, fromStart,
@@ -120,13 +112,13 @@ internal static class WatchCommand
             if (terminal.Variable(variable) is not { } text) continue;
             return Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https"
                 ? url
-                : throw new CommandFailure(ExitCode.Usage, $"{variable} is not an HTTP address.");
+                : throw UsageError($"{variable} is not an HTTP address.");
         }
 
         // On a host with several clusters, the default port may belong to another one.
         return node.Port == DefaultHttpPort
             ? new UriBuilder(node) { Port = DefaultDynamoDbPort }.Uri
-            : throw new CommandFailure(ExitCode.Usage, "Specify a node's DynamoDB address with --endpoint.");
+            : throw UsageError("Specify a node's DynamoDB address with --endpoint.");
     }
 
     // The output is polled, so that "dynamo watch b | head -1" ends even if the bucket never changes again.

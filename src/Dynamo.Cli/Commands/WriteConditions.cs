@@ -48,12 +48,11 @@ internal sealed class WriteConditions
         if (await IsConsistent(node, bucket, mustKnow: condition is not null, cancel))
         {
             // A node would take an empty context for a create, which --if-absent requests explicitly.
-            return context is "" ? throw new CommandFailure(ExitCode.Usage, "The context is empty. Nothing was sent.")
+            return context is "" ? throw UsageError("The context is empty. Nothing was sent.")
                 : condition == _ifAbsent ? WriteMode.IfAbsent : WriteMode.Consistent;
         }
 
-        return condition is null ? WriteMode.Ordinary : throw new CommandFailure(
-            ExitCode.Failure,
+        return condition is null ? WriteMode.Ordinary : throw Failure(
             $"{condition.Name} requires a consistent bucket, and {bucket} is not one. Nothing was written. Create a "
             + "type with 'dynamo bucket-type create TYPE consistent=true', and select it with --type.");
     }

@@ -40,8 +40,7 @@ internal sealed class BackupSource : ICopySource
         if (IsBackup(folder)) return new BackupSource(folder, BackupStores.Open([folder], null, allowStale, keyFile));
         if (!Directory.Exists(folder))
         {
-            throw new CommandFailure(
-                ExitCode.Usage, $"{folder} is neither a directory nor an HTTP URL such as http://riak:8098.");
+            throw UsageError($"{folder} is neither a directory nor an HTTP URL such as http://riak:8098.");
         }
 
         // Nodes that have left the cluster may have old backups with keys that were deleted since.
@@ -51,7 +50,7 @@ internal sealed class BackupSource : ICopySource
             .Order(StringComparer.Ordinal).ToList();
         return found.Count > 0
             ? new BackupSource(folder, BackupStores.Open(found, members, allowStale, keyFile))
-            : throw new CommandFailure(ExitCode.Failure, $"{folder} contains no backup.");
+            : throw Failure($"{folder} contains no backup.");
 
         static bool IsBackup(string directory) => File.Exists(Path.Combine(directory, BackupManifest.FileName));
     }
@@ -163,7 +162,7 @@ internal sealed class BackupSource : ICopySource
         for (var left = _backups.Partitions; left.Count > 0;)
         {
             var page = KeyLister.Answer(_backups, new ListPage(RequestId.None, [.. left], bucket, after), PageKeys);
-            if (page.Failed) throw new CommandFailure(ExitCode.Failure, $"A backup in {_folder} is damaged.");
+            if (page.Failed) throw Failure($"A backup in {_folder} is damaged.");
             yield return page.Keys;
             (left, after) = (page.Rest, page.After);
         }

@@ -84,7 +84,7 @@ internal sealed class CheckpointValidator(
         // Whatever an older backup lacks would be treated as removed from the source.
         if (source is BackupSource && time < copied)
         {
-            throw new CommandFailure(ExitCode.Usage, FormattableString.Invariant(
+            throw UsageError(FormattableString.Invariant(
                 $"The backups are from {time:u}, but {path} records a copy of the newer state of {copied:u}. ")
                 + "To merge the older backups into the target, name another file with --notes.");
         }
@@ -92,8 +92,7 @@ internal sealed class CheckpointValidator(
         var isRebuilt = stores.SharesStoreWith(Recorded(SourceMembers)) == false;
         if (isRebuilt && deletes)
         {
-            throw new CommandFailure(
-                ExitCode.Usage,
+            throw UsageError(
                 $"No node of the source has a store id that {path} records, so it may have lost its data, and "
                 + "--deletes would remove that data from the target too. "
                 + "Omit --deletes, or name another file with --notes.");
@@ -123,8 +122,7 @@ internal sealed class CheckpointValidator(
                 report.Print($"The target's stores were replaced since the last run. Copying {lost} lost keys again.");
                 break;
             case null when await IsTargetEmpty(cancel):
-                throw new CommandFailure(
-                    ExitCode.Failure,
+                throw Failure(
                     $"The target has none of the keys that {path} records as copied. If it was rebuilt, remove that "
                     + "file or name another with --notes, to copy everything again.");
         }

@@ -27,8 +27,7 @@ internal sealed class CopySources(NodeAccess access, int parallel, bool allowSta
         if (!Directory.Exists(from)
             && (from.Contains("://", StringComparison.Ordinal)
                 || from.Split('@') is [var login, _, ..] && login.Contains(':')))
-            throw new CommandFailure(
-                ExitCode.Usage, "--from is neither a directory nor an HTTP URL such as http://riak:8098.");
+            throw UsageError("--from is neither a directory nor an HTTP URL such as http://riak:8098.");
         return BackupSource.Open(Path.GetFullPath(from), allowStale, KeyFile);
     }
 
@@ -59,15 +58,13 @@ internal sealed class CopySources(NodeAccess access, int parallel, bool allowSta
         {
             return status == HttpStatusCode.MethodNotAllowed
                 ? new DynamoSource(node, cluster, await StoreIds.Query(node, cluster, credentials, cancel), retry)
-                : throw new CommandFailure(
-                    ExitCode.Failure,
-                    $"The version at {url.Authority} cannot be copied from. Upgrade its cluster first.");
+                : throw Failure($"The version at {url.Authority} cannot be copied from. Upgrade its cluster first.");
         }
 
         // With riak_control enabled, Riak serves /admin/cluster too, but never /admin/versions.
         return status == HttpStatusCode.NotFound
             ? await RiakSource.Open(node, credentials, parallel, retry, cancel)
-            : throw new CommandFailure(ExitCode.Failure, $"{url.Authority}: {body.Trim()}");
+            : throw Failure($"{url.Authority}: {body.Trim()}");
     }
 
     private static JsonObject? AsDynamoCluster(string body)

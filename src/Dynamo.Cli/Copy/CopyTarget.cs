@@ -45,7 +45,7 @@ internal sealed class CopyTarget : IDisposable
         using (var probe = await node.SendUnchecked(HttpMethod.Head, MergePath, cancel))
         {
             if (probe.StatusCode != HttpStatusCode.MethodNotAllowed)
-                throw new CommandFailure(ExitCode.Failure, "The target is too old for a copy. Upgrade it first.");
+                throw Failure("The target is too old for a copy. Upgrade it first.");
         }
 
         var stores = await StoreIds.Query(node, cluster, access, cancel);

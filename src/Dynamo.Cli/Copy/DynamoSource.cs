@@ -74,8 +74,7 @@ internal sealed class DynamoSource(NodeClient node, JsonNode cluster, StoreIds s
         var sorted = new BucketScope(type, IsSorted: true);
         if (!_types.Exists(known => known.Name == type && known.AllowsSortedBuckets)) yield break;
         if (_types.Exists(known => known.Name == $"{sorted}"))
-            throw new CommandFailure(
-                ExitCode.Failure, $"The type {sorted} hides its sorted buckets. Copy from a backup.");
+            throw Failure($"The type {sorted} hides its sorted buckets. Copy from a backup.");
         var path = CopyBucket.PathOf(sorted.ToString());
         await foreach (var page in node.Stream($"{path}/buckets?buckets=stream{query}", cancel))
             foreach (var bucket in page.Buckets ?? []) yield return sorted.Mark(bucket);
@@ -154,8 +153,7 @@ internal sealed class DynamoSource(NodeClient node, JsonNode cluster, StoreIds s
     {
         if (VersionsWireFormat.DecodeResponse(body, out var count) is not { } results || count == 0)
         {
-            throw new CommandFailure(
-                ExitCode.Failure, $"The records from {Name} cannot be decoded. It may run a newer version.");
+            throw Failure($"The records from {Name} cannot be decoded. It may run a newer version.");
         }
 
         return Enumerable.Range(0, count).Select(index => results.GetValueOrDefault(index) switch

@@ -79,7 +79,7 @@ internal sealed record CopyType(string Name, JsonObject Properties)
     /// <exception cref="CommandFailure">A named type does not exist.</exception>
     public static IReadOnlyList<CopyType> Select(List<CopyType> all, IReadOnlyList<string> named, string source) =>
         named.Except(all.Select(static type => type.Name)).FirstOrDefault() is { } missing
-            ? throw new CommandFailure(ExitCode.Failure, $"There is no bucket type {missing} in {source}.")
+            ? throw Failure($"There is no bucket type {missing} in {source}.")
             : all.FindAll(type => named.Count == 0 || named.Contains(type.Name));
 }
 

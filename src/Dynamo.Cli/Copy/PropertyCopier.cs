@@ -30,7 +30,7 @@ internal sealed class PropertyCopier(
             {
                 var isConsistent = CopiedProperties.IsConsistent(type.Properties);
                 if (isConsistent && existing.IsActive && !target.IsConsistent(type.Name))
-                    throw new CommandFailure(ExitCode.Failure, NotConsistent);
+                    throw Failure(NotConsistent);
 
                 // Other buckets follow the default type too, so it is copied only with all of them.
                 if (type.Name == TypedBucket.Default && options.Buckets.Count > 0) return true;

@@ -64,8 +64,7 @@ internal sealed class RiakSource : ICopySource
         if (stats.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden
             or HttpStatusCode.UpgradeRequired)
         {
-            throw new CommandFailure(
-                ExitCode.Failure,
+            throw Failure(
                 $"{node.Url.Host} requires HTTPS and a valid user and password. Use --from https://USER@HOST:PORT, "
                 + "and pass the password with --from-token-file.");
         }
@@ -79,8 +78,7 @@ internal sealed class RiakSource : ICopySource
         }
         catch (Exception error) when (error is JsonException or InvalidOperationException)
         {
-            throw new CommandFailure(
-                ExitCode.Failure, $"{node.Url.Authority} is neither Riak nor Dynamo: its /stats is not a JSON object.");
+            throw Failure($"{node.Url.Authority} is neither Riak nor Dynamo: its /stats is not a JSON object.");
         }
 
         var values = new RiakValues(RiakClient.HeadersOf(stats).Select(static header => header.Name));
@@ -103,7 +101,7 @@ internal sealed class RiakSource : ICopySource
 
             using var response = await _node.SendUnchecked(HttpMethod.Get, $"{CopyBucket.PathOf(type)}/props", cancel);
             if (response.StatusCode == HttpStatusCode.NotFound)
-                throw new CommandFailure(ExitCode.Failure, $"Riak has no active bucket type {type}.");
+                throw Failure($"Riak has no active bucket type {type}.");
             await response.EnsureSuccess(cancel);
             var document = JsonNode.Parse(await response.Content.ReadAsStringAsync(cancel));
             types.Add(new CopyType(type, document?["props"] as JsonObject ?? []));

@@ -67,10 +67,10 @@ internal sealed class BucketWatcher(NodeClient node, string path, Func<WatchLine
         if (response.StatusCode is HttpStatusCode.BadGateway or HttpStatusCode.GatewayTimeout)
             throw new CommandFailure(ExitCode.Unreachable, $"A proxy cannot reach the node at {node.Url}.");
         if (response.StatusCode == HttpStatusCode.NotFound && node.BucketType is null)
-            throw new CommandFailure(ExitCode.Failure, $"The node at {node.Url} does not support watches. Upgrade it.");
+            throw Failure($"The node at {node.Url} does not support watches. Upgrade it.");
         await response.EnsureSuccess(cancel);
         if (response.Content.Headers.ContentType?.MediaType != "text/event-stream")
-            throw new CommandFailure(ExitCode.Failure, $"The response from {node.Url} is not an event stream.");
+            throw Failure($"The response from {node.Url} is not an event stream.");
         if (_state == State.Connecting) _state = State.Streaming;
         await using var body = await response.Content.ReadAsStreamAsync(cancel);
         await using var blocks = ServerSentEvents.Read(body, IdleTimeout, cancel).GetAsyncEnumerator(cancel);
@@ -94,7 +94,7 @@ internal sealed class BucketWatcher(NodeClient node, string path, Func<WatchLine
 
     private bool Handle(ServerSentEvent block)
     {
-        if (block.Type == "rejected") throw new CommandFailure(ExitCode.Failure, $"{Field(block, "message")}");
+        if (block.Type == "rejected") throw Failure($"{Field(block, "message")}");
         if (block.Type == "unavailable") Interrupt($"{Field(block, "message")}");
         if (block.Id is not { } cursor) return true;
         if (_state == State.Interrupted) onStatus("The watch has resumed.");
@@ -123,7 +123,7 @@ internal sealed class BucketWatcher(NodeClient node, string path, Func<WatchLine
         }
         catch (JsonException e)
         {
-            throw new CommandFailure(ExitCode.Failure, $"The node's {block.Type} event is malformed: {e.Message}");
+            throw Failure($"The node's {block.Type} event is malformed: {e.Message}");
         }
     }
 }

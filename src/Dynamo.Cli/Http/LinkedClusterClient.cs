@@ -37,9 +37,11 @@ internal sealed class LinkedClusterClient(NodeClient node, NodeAccess? access) :
     {
         using var response = await node.SendUnchecked(HttpMethod.Get, Path, cancel);
         if (isRemote && response.StatusCode == System.Net.HttpStatusCode.Unauthorized)
-            throw new CommandFailure(ExitCode.Failure, $"The node at {node.Url.Authority} requires a token of its cluster. Pass it with --there-token-file.");
+            throw Failure(
+                $"The node at {node.Url.Authority} requires a token of its cluster. Pass it with --there-token-file.");
         if (response.StatusCode == System.Net.HttpStatusCode.NotFound)
-            throw new CommandFailure(ExitCode.Failure, $"The node at {node.Url.Authority} runs a version without cross-cluster replication. Upgrade its cluster first.");
+            throw Failure($"The node at {node.Url.Authority} runs a version without cross-cluster replication. "
+                + "Upgrade its cluster first.");
         await response.EnsureSuccess(cancel);
         return Cluster = node.Deserialize<LinkStatusResponse>(JsonNode.Parse(await response.Content.ReadAsStringAsync(cancel))!, Path);
     }
@@ -86,7 +88,7 @@ internal sealed class LinkedClusterClient(NodeClient node, NodeAccess? access) :
         {
             var type = JsonSerializer.SerializeToUtf8Bytes(types.FirstOrDefault(type => (string?)type!["name"] == name));
             return PropertiesEndpoint.ParseUpdate(type, BucketProperties.Standard, out var properties) is null ? properties
-                : throw new CommandFailure(ExitCode.Failure, $"The properties of the bucket type {name} at {node.Url} cannot be read.");
+                : throw Failure($"The properties of the bucket type {name} at {node.Url} cannot be read.");
         }
     }
 
@@ -137,8 +139,7 @@ internal sealed class LinkedClusterClient(NodeClient node, NodeAccess? access) :
             // Waiting does not help with a missing route or a rejected token.
             isPermanent = (int)response.StatusCode is 401 or 403 or 404;
             if (response.StatusCode == System.Net.HttpStatusCode.NotFound)
-                throw new CommandFailure(
-                    ExitCode.Failure, $"{member.Name} runs a version without 'dynamo link wait'. Upgrade it first.");
+                throw Failure($"{member.Name} runs a version without 'dynamo link wait'. Upgrade it first.");
             await response.EnsureSuccess(cancel);
             var document = JsonNode.Parse(await response.Content.ReadAsStringAsync(cancel))!;
             return new NodeBarrier(member.Name, client.Deserialize<BarrierDocument>(document, BarrierPath));

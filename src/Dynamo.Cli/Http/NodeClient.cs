@@ -94,13 +94,13 @@ internal sealed class NodeClient : IDisposable
         AddHeader(request.Content.Headers, "Content-Type", value.ContentType, "The content type");
         foreach (var (name, text) in value.Metadata)
             if (!AddHeader(request.Headers, "X-Riak-Meta-" + name, text, $"The metadata '{name}'"))
-                throw new CommandFailure(ExitCode.Usage, $"'{name}' is not a valid metadata name.");
+                throw UsageError($"'{name}' is not a valid metadata name.");
         _ = Indexes.Write(value.Index.SelectMany(static field => field.Value.Select(term => (field.Key, term))), out var index);
         foreach (var (name, text) in index) AddHeader(request.Headers, name, text, "An index field");
         using var response = await Write(request, mode, cancel);
         var stored = await response.ReadKey(cancel);
-        return ttl is null || response.Headers.Contains(TtlText.Header) ? stored : throw new CommandFailure(
-            ExitCode.Failure, "The value was stored, but the node's version does not support --ttl, so it will not expire.");
+        return ttl is null || response.Headers.Contains(TtlText.Header) ? stored : throw Failure(
+            "The value was stored, but the node's version does not support --ttl, so it will not expire.");
     }
 
     /// <summary>Deletes a key; false when there was nothing to delete.</summary>
@@ -170,8 +170,7 @@ internal sealed class NodeClient : IDisposable
         }
         catch (JsonException e)
         {
-            throw new CommandFailure(
-                ExitCode.Failure, $"The response from {_root}{path} has an unexpected format: {e.Message}");
+            throw Failure($"The response from {_root}{path} has an unexpected format: {e.Message}");
         }
     }
 
@@ -268,7 +267,7 @@ internal sealed class NodeClient : IDisposable
         }
         catch (JsonException e)
         {
-            throw new CommandFailure(ExitCode.Failure, $"The response from {_root}{path} is not JSON: {e.Message}");
+            throw Failure($"The response from {_root}{path} is not JSON: {e.Message}");
         }
     }
 
@@ -295,7 +294,9 @@ internal sealed class NodeClient : IDisposable
     // Rejects line breaks, which would inject another header. Returns false if the header name is invalid.
     private static bool AddHeader(HttpHeaders to, string name, string text, string subject) => !text.Trim().Any(static c => char.IsControl(c) && c != '\t')
         ? to.TryAddWithoutValidation(name, text.Trim())
-        : throw new CommandFailure(ExitCode.Usage, $"{subject} contains a line break or control character, which HTTP headers cannot carry. Nothing was sent.");
+        : throw UsageError(
+            $"{subject} contains a line break or control character, which HTTP headers cannot carry. "
+            + "Nothing was sent.");
 
     private Task<HttpResponseMessage> Write(HttpRequestMessage request, WriteMode mode, CancellationToken cancel)
     {

@@ -83,7 +83,7 @@ internal sealed class NodeRepair(MemberResponse member, MemberConnector members)
 
         if (Scrub?.Failed > 0 || (!NeedsOnlyScrub && (Failed > 0 || Skipped > 0))) Code = ExitCode.Failure;
         if (NeedsOnlyScrub && Scrub is null)
-            throw new CommandFailure(ExitCode.Failure, "The node cannot scrub. Upgrade it to version 0.9.0 or later.");
+            throw Failure("The node cannot scrub. Upgrade it to version 0.9.0 or later.");
     }, cancel);
 
     /// <summary>Waits while the corrupt rows that the scrub has found are being repaired.</summary>
@@ -132,7 +132,7 @@ internal sealed class NodeRepair(MemberResponse member, MemberConnector members)
         _initial ??= response;
         // These drop only if the process has restarted. A node without peers has no pairs.
         if ((response.PairsOfRepair == 0 && Pairs > 0) || response.Scrub?.Rows < _latest?.Scrub?.Rows)
-            throw new CommandFailure(ExitCode.Failure, "The node restarted during the repair. Run the repair again.");
+            throw Failure("The node restarted during the repair. Run the repair again.");
         _latest = response;
         IsFinished |= response.PairsLeft == 0;
     }

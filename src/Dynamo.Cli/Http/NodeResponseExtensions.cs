@@ -31,7 +31,7 @@ internal static class NodeResponseExtensions
         var text = await response.Content.ReadAsStringAsync(cancel);
         return Int128.TryParse(text, CultureInfo.InvariantCulture, out var number)
             ? number
-            : throw new CommandFailure(ExitCode.Failure, $"The node's response is not a number: {text}");
+            : throw Failure($"The node's response is not a number: {text}");
     }
 
     /// <summary>Reads a key's context and values.</summary>

@@ -20,8 +20,7 @@ internal static class Siblings
         if (!MediaTypeHeaderValue.TryParse(contentType, out var type)
             || !type.MediaType.Equals("multipart/mixed", StringComparison.OrdinalIgnoreCase)
             || HeaderUtilities.RemoveQuotes(type.Boundary) is not { Length: > 0 } boundary)
-            throw new CommandFailure(
-                ExitCode.Failure, $"The node sent siblings as '{contentType}', not as multipart/mixed.");
+            throw Failure($"The node sent siblings as '{contentType}', not as multipart/mixed.");
 
         var reader = new MultipartReader(boundary.ToString(), body)
         {
@@ -43,7 +42,7 @@ internal static class Siblings
         }
         catch (Exception e) when (e is InvalidDataException or IOException)
         {
-            throw new CommandFailure(ExitCode.Failure, $"The node's list of siblings cannot be read: {e.Message}");
+            throw Failure($"The node's list of siblings cannot be read: {e.Message}");
         }
 
         return parts;

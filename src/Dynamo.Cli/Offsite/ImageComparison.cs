@@ -41,7 +41,7 @@ internal sealed class ImageComparison(OffsiteLocation location, string? keyFile,
         }
 
         if (errors.Count > 0)
-            throw new CommandFailure(ExitCode.Failure, $"The timeline was not deleted. {string.Join(' ', errors)}");
+            throw Failure($"The timeline was not deleted. {string.Join(' ', errors)}");
     }
 
     /// <summary>Returns the message for an error that has prevented an image from being read.</summary>

@@ -47,7 +47,7 @@ internal static class ImageTransfer
     public static async Task Fetch(Timeline timeline, OffsiteImage image, string folder, CancellationToken cancel)
     {
         if (Directory.Exists(folder) && Directory.EnumerateFileSystemEntries(folder).Any())
-            throw new CommandFailure(ExitCode.Failure, $"{folder} is not empty. Choose another directory.");
+            throw Failure($"{folder} is not empty. Choose another directory.");
         var files = await image.ReadFiles(timeline);
         PrivateFiles.CreateDirectory(folder);
 

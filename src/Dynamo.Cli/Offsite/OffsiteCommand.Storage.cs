@@ -12,15 +12,11 @@ internal sealed partial class OffsiteCommand
 
     private readonly Option<string?> _keyFile = OffsiteLocation.KeyFileOption();
 
-    private readonly Option<bool> _abandon = new("--abandon-tables")
-    {
-        Description = "Also give up the tables and table backups that only the deleted backups have.",
-    };
+    private readonly Option<bool> _abandon =
+        Flag("--abandon-tables", "Also give up the tables and table backups that only the deleted backups have.");
 
-    private readonly Option<bool> _abandonBuckets = new("--abandon-buckets")
-    {
-        Description = "Also give up the data of buckets that only the deleted images have.",
-    };
+    private readonly Option<bool> _abandonBuckets =
+        Flag("--abandon-buckets", "Also give up the data of buckets that only the deleted images have.");
 
     private readonly Option<FileInfo?> _storeKeys =
         EncryptionCommands.KeyFileOption("The key file, if the nodes in the images are encrypted.");
@@ -31,7 +27,7 @@ internal sealed partial class OffsiteCommand
         {
             var all = await ListedTimeline.In(location, cancel);
             if (all.Count == 0)
-                throw new CommandFailure(ExitCode.Failure, $"{location.Store.Location} has no backups.");
+                throw Failure($"{location.Store.Location} has no backups.");
             return Print(parse, new { Timelines = all }, all.SelectMany(static timeline => timeline.Describe()));
         });
 
@@ -73,20 +69,15 @@ internal sealed partial class OffsiteCommand
 
     private DocumentedCommand Fetch()
     {
-        var to = new Option<string>("--to")
-        {
-            Description = "An empty or missing directory.",
-            HelpName = "DIRECTORY",
-            Required = true,
-        };
+        var to = Valued<string>("--to", "DIRECTORY", "An empty or missing directory.").AsRequired();
         return OnStorage(
             "fetch", "Download an image, which has the buckets and journals.", " --to /var/backups/fetched",
             [to, _timeline, _time, _keyFile], async (parse, location, cancel) =>
             {
-                if (parse.GetValue(to) is not [_, ..] path) throw new CommandFailure(ExitCode.Usage, "--to is empty.");
+                if (parse.GetValue(to) is not [_, ..] path) throw UsageError("--to is empty.");
                 var (timeline, time) = (await location.Open(parse.GetValue(_timeline), cancel), parse.GetValue(_time));
                 var image = (await OffsiteImage.List(timeline)).FindLast(found => !(found.Time > time))
-                    ?? throw new CommandFailure(ExitCode.Failure, time is null ? NoImage : "No image is that old.");
+                    ?? throw Failure(time is null ? NoImage : "No image is that old.");
                 var folder = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
                 await ImageTransfer.Fetch(timeline, image, folder, cancel);
                 return Print(
@@ -97,24 +88,23 @@ internal sealed partial class OffsiteCommand
 
     private DocumentedCommand Delete()
     {
-        var force = new Option<bool>("--force") { Description = "Confirm that its backups are given up." };
+        var force = Flag("--force", "Confirm that its backups are given up.");
         return OnStorage(
             "delete", "Delete a timeline that a newer one has replaced.", " --timeline 5f0c2a9be17d4c36 --force",
             [_timeline, force, _abandon, _abandonBuckets, _keyFile, _storeKeys], async (parse, location, cancel) =>
             {
                 if (parse.GetValue(_timeline) is not { } id || !parse.GetValue(force))
-                    throw new CommandFailure(
-                        ExitCode.Usage, "This cannot be undone, so it needs --timeline and --force.");
+                    throw UsageError("This cannot be undone, so it needs --timeline and --force.");
                 var all = await ListedTimeline.In(location, cancel);
                 var old = all.Find(timeline => timeline.Id == id)
-                    ?? throw new CommandFailure(ExitCode.Failure, $"There is no timeline {id}.");
+                    ?? throw Failure($"There is no timeline {id}.");
                 var written = old.Newest ?? await location.Store.List($"{id}/", cancel)
                     .Select(static found => found.Modified).DefaultIfEmpty().MaxAsync(cancellationToken: cancel);
                 if (Time.GetUtcNow() - written < InUseFor)
-                    throw new CommandFailure(ExitCode.Failure, $"A cluster has written to {id} within the last hour.");
+                    throw Failure($"A cluster has written to {id} within the last hour.");
                 if ((old.Newest is not null && !all.Exists(other => other.NewestComplete > old.Newest))
                     || (old.Images is [.., var last] && !all.Exists(other => other.Images.LastOrDefault() > last)))
-                    throw new CommandFailure(ExitCode.Failure, $"{id} has the newest restore point or image.");
+                    throw Failure($"{id} has the newest restore point or image.");
                 var names = new Timeline(location.Store, id, key: null, cancel);
                 await RestoreHold.RequireNone(names, long.MaxValue);
                 var abandons = parse.GetValue(_abandon);
@@ -144,7 +134,7 @@ internal sealed partial class OffsiteCommand
 
     private DocumentedCommand Prune()
     {
-        var force = new Option<bool>("--force") { Description = "Confirm that the earlier backups are given up." };
+        var force = Flag("--force", "Confirm that the earlier backups are given up.");
         var before = new Option<DateTimeOffset?>("--before")
         {
             Description = "Keep what a restore to this time, or to a later one, needs.",
@@ -159,13 +149,12 @@ internal sealed partial class OffsiteCommand
             async (parse, location, cancel) =>
             {
                 if (!parse.GetValue(force))
-                    throw new CommandFailure(ExitCode.Usage, "This cannot be undone, so it needs --force.");
+                    throw UsageError("This cannot be undone, so it needs --force.");
 
                 // A mistyped year, or a local time without its offset, would leave only the newest restore point.
                 var now = Time.GetUtcNow();
                 if (parse.GetValue(before) > now)
-                    throw new CommandFailure(
-                        ExitCode.Usage, $"--before is in the future. The time is now {OffsiteCommit.Show(now)}.");
+                    throw UsageError($"--before is in the future. The time is now {OffsiteCommit.Show(now)}.");
                 var (timeline, time) = (await location.Open(parse.GetValue(_timeline), cancel), parse.GetValue(before));
                 var copies = new LastCopies(timeline, parse.KeyFile(_storeKeys), cancel)
                 {

@@ -61,18 +61,12 @@ internal sealed partial class OffsiteCommand(Session session)
 
     private static readonly TimeSpan PollEvery = TimeSpan.FromMilliseconds(250);
 
-    private readonly Option<string> _from = new("--from")
-    {
-        Description = "The location of the backups: s3://BUCKET/PREFIX, or an absolute directory.",
-        HelpName = "LOCATION",
-        Required = true,
-    };
+    private readonly Option<string> _from = Valued<string>(
+        "--from", "LOCATION", "The location of the backups: s3://BUCKET/PREFIX, or an absolute directory.")
+        .AsRequired();
 
-    private readonly Option<string?> _timeline = new("--timeline")
-    {
-        Description = "The timeline, if the location has several.",
-        HelpName = "ID",
-    };
+    private readonly Option<string?> _timeline =
+        Valued<string?>("--timeline", "ID", "The timeline, if the location has several.");
 
     private readonly Option<DateTimeOffset?> _time = new("--time")
     {
@@ -93,8 +87,7 @@ internal sealed partial class OffsiteCommand(Session session)
         return session.Bind(command, async (parse, node, cancel) =>
         {
             var status = await node.Tables.Offsite<OffsiteSummary>("DescribeOffsite", cancel)
-                ?? throw new CommandFailure(
-                    ExitCode.Failure, "Nothing is protected off-site. Set dynamo.offsite.location on every node.");
+                ?? throw Failure("Nothing is protected off-site. Set dynamo.offsite.location on every node.");
             Print(parse, status, [.. status.Lines, status.Problem]);
             return status is { Problem: null, RestorePoint: not null, Unprotected: [] }
                 ? ExitCode.Success
@@ -171,13 +164,12 @@ internal sealed partial class OffsiteCommand(Session session)
             {
                 var status = await node.Tables.Offsite<OffsiteSummary>("DescribeOffsite", cancel);
                 if (status is null || status.Timeline != begun!.Timeline)
-                    throw new CommandFailure(
-                        ExitCode.Failure, "The backups were stopped or restarted. Check with 'dynamo offsite'.");
+                    throw Failure("The backups were stopped or restarted. Check with 'dynamo offsite'.");
                 if (status.Covers(begun)) return Print(parse, status, status.Lines);
                 if (Time.GetElapsedTime(began).TotalSeconds >= parse.GetValue(timeout))
                 {
                     Print(parse, status, [.. status.Lines, status.Problem]);
-                    throw new CommandFailure(ExitCode.Failure, "Timed out: recent writes are NOT protected yet.");
+                    throw Failure("Timed out: recent writes are NOT protected yet.");
                 }
 
                 var uploads = status.Uploads.Select(static part => $" {part.Table} is {part.Progress:P0} uploaded.");
@@ -189,21 +181,11 @@ internal sealed partial class OffsiteCommand(Session session)
 
     private DocumentedCommand Restore()
     {
-        var table = new Option<string[]>("--table")
-        {
-            Description = "Restore only this table. Repeatable.",
-            HelpName = "NAME",
-        };
-        var salvage = new Option<bool>("--skip-damaged")
-        {
-            Description = "Leave out the tables that need a damaged object, instead of failing.",
-        };
-        var name = new Option<string?>("--as") { Description = "Give that table another name.", HelpName = "NAME" };
-        var ttl = new Option<bool>("--enable-ttl") { Description = "Keep TTL enabled, which deletes expired items." };
-        var skip = new Option<bool>("--skip-unprotected")
-        {
-            Description = "Leave out the tables whose upload was unfinished, instead of failing.",
-        };
+        var table = Valued<string[]>("--table", "NAME", "Restore only this table. Repeatable.");
+        var salvage = Flag("--skip-damaged", "Leave out the tables that need a damaged object, instead of failing.");
+        var name = Valued<string?>("--as", "NAME", "Give that table another name.");
+        var ttl = Flag("--enable-ttl", "Keep TTL enabled, which deletes expired items.");
+        var skip = Flag("--skip-unprotected", "Leave out the tables whose upload was unfinished, instead of failing.");
         var command = new DocumentedCommand("restore", "Restore tables from off-site backups.", RestoreDetails)
         {
             _from, _timeline, _time, table, name, ttl, skip, salvage,
@@ -261,8 +243,7 @@ internal sealed partial class OffsiteCommand(Session session)
                 continue;
             }
 
-            throw new CommandFailure(
-                ExitCode.Failure, $"{member.Name} has no dynamo.offsite.location. Set it on every node.");
+            throw Failure($"{member.Name} has no dynamo.offsite.location. Set it on every node.");
         }
     }
 
@@ -273,15 +254,14 @@ internal sealed partial class OffsiteCommand(Session session)
             await Task.Delay(PollEvery, Time, cancel);
             var next = await node.Tables.Offsite<OffsiteRestoreState>("DescribeOffsiteRestore", cancel);
             if (next?.Request.Id != state.Request.Id)
-                throw new CommandFailure(ExitCode.Failure, "The result is unknown, because another restore has begun.");
+                throw Failure("The result is unknown, because another restore has begun.");
             if (next.Rows != state.Rows) Terminal.Error.WriteLine($"{next.Rows:N0} items and changes written");
             if (next.Error is { } error && error != state.Error && !next.HasEnded())
                 Terminal.Error.WriteLine(TerminalText.EscapeMessage(error));
             state = next;
         }
 
-        return state.Stage == OffsiteRestoreStage.Done ? state : throw new CommandFailure(
-            ExitCode.Failure,
+        return state.Stage == OffsiteRestoreStage.Done ? state : throw Failure(
             $"The restore has failed, and its unfinished tables are deleted. "
             + TerminalText.EscapeMessage(state.Error!));
     }

@@ -14,7 +14,7 @@ internal sealed class OffsiteLocation : IDisposable
     {
         var location = Parse(text);
         var s3 = S3Settings.FromEnvironment(terminal.Variable, out var error);
-        if (location.Bucket is not null && s3 is null) throw new CommandFailure(ExitCode.Usage, error!);
+        if (location.Bucket is not null && s3 is null) throw UsageError(error!);
         _keys = KeyFile.Read(keyFile ?? terminal.Variable("DYNAMO_OFFSITE_KEY_FILE"));
         _storage = new ObjectStorage(s3, Time);
         Store = _storage.Open(location);
@@ -22,14 +22,12 @@ internal sealed class OffsiteLocation : IDisposable
 
     public IObjectStore Store { get; }
 
-    public static Option<string?> KeyFileOption() => new("--offsite-key-file")
-    {
-        Description = "The key file of encrypted off-site backups. The default is DYNAMO_OFFSITE_KEY_FILE.",
-        HelpName = "FILE",
-    };
+    public static Option<string?> KeyFileOption() => Valued<string?>(
+        "--offsite-key-file", "FILE",
+        "The key file of encrypted off-site backups. The default is DYNAMO_OFFSITE_KEY_FILE.");
 
-    public static ObjectLocation Parse(string text) => ObjectLocation.Parse(text) ?? throw new CommandFailure(
-        ExitCode.Usage, $"'{text}' is not a location. Use s3://BUCKET/PREFIX, or the absolute path of a directory.");
+    public static ObjectLocation Parse(string text) => ObjectLocation.Parse(text) ?? throw UsageError(
+        $"'{text}' is not a location. Use s3://BUCKET/PREFIX, or the absolute path of a directory.");
 
     /// <summary>Opens a timeline, or for null the only one.</summary>
     public async Task<Timeline> Open(string? id, CancellationToken cancel) =>

@@ -34,8 +34,7 @@ internal sealed class ReplacementCheck(OffsiteLocation location, bool allowsMiss
             if (fewest is null || lacking.Count < fewest.Count) fewest = lacking;
         }
 
-        throw new CommandFailure(
-            ExitCode.Failure,
+        throw Failure(
             $"The newer timeline lacks {string.Join(", ", fewest!)}. A table counts only if it continues from its last "
             + "restore point, which clusters record from protocol level 11. Restore these tables first, or check them "
             + "and pass --abandon-tables.");
@@ -62,8 +61,7 @@ internal sealed class ReplacementCheck(OffsiteLocation location, bool allowsMiss
     private static void ThrowIfDamaged(OffsiteVerifier verifier)
     {
         if (verifier.Damage.Min is not { } damage) return;
-        throw new CommandFailure(
-            ExitCode.Failure,
+        throw Failure(
             $"Nothing was deleted, because the newer backup is damaged. {damage} Repeat this after an intact backup.");
     }
 

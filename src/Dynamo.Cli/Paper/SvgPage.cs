@@ -242,7 +242,7 @@ internal static class PaperFiles
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
-            throw new CommandFailure(ExitCode.Failure, $"{folder} cannot be written to: {fault.Message}");
+            throw Failure($"{folder} cannot be written to: {fault.Message}");
         }
 
         return (csv, svg);

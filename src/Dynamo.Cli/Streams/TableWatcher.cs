@@ -32,11 +32,10 @@ internal sealed class TableWatcher(
         }
         catch (ApiException error)
         {
-            throw new CommandFailure(ExitCode.Failure, Explain(error));
+            throw Failure(Explain(error));
         }
 
-        throw new CommandFailure(
-            ExitCode.Failure,
+        throw Failure(
             $"The stream has ended, because it was disabled or the table {table} was deleted. No change is missing.");
     }
 
@@ -71,8 +70,7 @@ internal sealed class TableWatcher(
         if (JsonInput.Member(description, "StreamSpecification") is not { } specification
             || JsonInput.Member(specification, "StreamEnabled")?.ValueKind != JsonValueKind.True)
         {
-            throw new CommandFailure(
-                ExitCode.Failure,
+            throw Failure(
                 $"The table {table} has no stream. Enable one: aws dynamodb update-table --table-name {table} "
                 + "--stream-specification StreamEnabled=true,StreamViewType=NEW_AND_OLD_IMAGES "
                 + $"--endpoint-url {streams.Address}");

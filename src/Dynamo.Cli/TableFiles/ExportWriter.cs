@@ -22,7 +22,7 @@ internal static class ExportWriter
 
     private static async Task WriteFile(string path, IAsyncEnumerable<Item> items, CancellationToken cancel)
     {
-        if (Path.Exists(path)) throw new CommandFailure(ExitCode.Failure, $"{path} exists. Name another file.");
+        if (Path.Exists(path)) throw Failure($"{path} exists. Name another file.");
         var unfinished = $"{path}.unfinished";
         using (var file = new ItemFileWriter(unfinished, path.EndsWith(".gz", StringComparison.OrdinalIgnoreCase)))
         {
@@ -40,7 +40,7 @@ internal static class ExportWriter
         var marker = Path.Combine(PrivateFiles.CreateDirectory(directory), ExportManifest.UnfinishedName);
         var started = Time.GetUtcNow();
         if (!File.Exists(marker) && Directory.EnumerateFileSystemEntries(directory).Any())
-            throw new CommandFailure(ExitCode.Failure, $"{directory} is not empty. Name another directory.");
+            throw Failure($"{directory} is not empty. Name another directory.");
         await using (PrivateFiles.Open(marker, FileMode.OpenOrCreate))
         {
             File.Delete(Path.Combine(directory, ExportManifest.SummaryName));

@@ -103,7 +103,7 @@ internal sealed class TableImport(TableRun run, ImportErrors errors, ImportOptio
         var before = errors.Count;
         foreach (var file in files.Where(static file => file.ExpectedItems is not null))
             if (ExportDirectory.Check(file) is { } error) errors.Fail(file.Path, error);
-        if (errors.Count > before) throw new CommandFailure(ExitCode.Failure, "Nothing was imported.");
+        if (errors.Count > before) throw Failure("Nothing was imported.");
         if (files.Count(static file => file.Checksum is not null) is > 0 and var count)
             run.Report.Print($"Verified the checksums of {CopyReport.Count(count, "data file")}.");
     }
@@ -112,8 +112,7 @@ internal sealed class TableImport(TableRun run, ImportErrors errors, ImportOptio
     {
         if (definition is null)
         {
-            throw new CommandFailure(
-                ExitCode.Failure,
+            throw Failure(
                 $"The table {name} does not exist, and the files do not define its keys. Create it with CreateTable.");
         }
 
@@ -143,8 +142,8 @@ internal sealed class TableImport(TableRun run, ImportErrors errors, ImportOptio
             {
                 tally.Count(KeyResult.Failed);
                 errors.Reject(line, error);
-                return _validItems > 0 || tally.Keys < MaxLeadingErrors ? default : throw new CommandFailure(
-                    ExitCode.Failure, $"The first {MaxLeadingErrors} items are invalid. Nothing was imported.");
+                return _validItems > 0 || tally.Keys < MaxLeadingErrors ? default : throw Failure(
+                    $"The first {MaxLeadingErrors} items are invalid. Nothing was imported.");
             }
 
             _validItems++;

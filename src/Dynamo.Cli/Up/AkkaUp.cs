@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Dynamo.Cli.Up;
 
 /// <summary>Starts node processes on this machine, monitors them, and stops them together.</summary>

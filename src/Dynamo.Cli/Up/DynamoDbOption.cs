@@ -39,12 +39,11 @@ internal static class DynamoDbOption
         var taken = options.IndexesToStart
             .Where(index => options.DynamoDbPort(index) is { } port && !Ports.IsFree(port)).ToImmutableHashSet();
         if (options.DynamoDb is not null && !taken.IsEmpty)
-            throw new CommandFailure(
-                ExitCode.Failure,
+            throw Failure(
                 $"Port {options.DynamoDbPort(taken.Min())} is in use: stop the process that uses it, or choose other "
                 + "ports with --dynamodb. With 0, free ones are picked.");
         foreach (var index in taken.Order())
-            output.Progress(
+            output.PrintError(
                 $"Port {options.DynamoDbPort(index)} is in use, so {options.Names[index]} starts without the DynamoDB "
                 + "API. Choose other ports with --dynamodb.");
         return options with { WithoutDynamoDb = taken };

@@ -55,7 +55,7 @@ internal static class EmbeddedUp
         }
         catch (EmbeddedStartException e)
         {
-            throw new CommandFailure(ExitCode.Failure, e.Message);
+            throw Failure(e.Message);
         }
     }
 
@@ -65,8 +65,9 @@ internal static class EmbeddedUp
         List<RingMember> members = [.. Enumerable.Range(1, bootstrap.Members.Length).SelectMany(i => bootstrap.Members.Where(m => m.Node.Name == $"node{i}"))];
         return members.Count == bootstrap.Members.Length && bootstrap.TargetNVal == 3 && members.TrueForAll(static member => member.Weight == 1)
             ? options with { Nodes = members.Count, ClusterName = bootstrap.ClusterName, Zones = [.. members.Select(static member => member.Zone)] }
-            : throw new CommandFailure(
-                ExitCode.Failure, $"The cluster in {options.DataFolder} has custom node names, weights or target-n-val. Start it without --embedded.");
+            : throw Failure(
+                $"The cluster in {options.DataFolder} has custom node names, weights or target-n-val. "
+                + "Start it without --embedded.");
     }
 }
 
@@ -85,7 +86,7 @@ internal sealed class EventFile
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
-            throw new CommandFailure(ExitCode.Failure, $"The log in {folder} cannot be written: {fault.Message}");
+            throw Failure($"The log in {folder} cannot be written: {fault.Message}");
         }
     }
 

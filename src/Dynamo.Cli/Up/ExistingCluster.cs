@@ -17,8 +17,7 @@ internal sealed record ExistingCluster(Founding Founding, IReadOnlyList<string> 
         List<StoredMembership> stores = [.. Folders(data).Select(static folder => ReadMembership(folder)).OfType<StoredMembership>()];
         if (stores.Count == 0) return null;
         if (stores.Find(m => !m.History.Founding.Equals(stores[0].History.Founding)) is { } foreign)
-            throw new CommandFailure(
-                ExitCode.Failure,
+            throw Failure(
                 $"{data} contains nodes of several clusters: {Describe(stores[0])} and {Describe(foreign)}. Choose another directory with --data, or move one of them out.");
         var history = stores.Select(static m => m.History).Aggregate(static (one, other) => one.Merge(other));
         var fold = history.Fold();
@@ -48,7 +47,7 @@ internal sealed record ExistingCluster(Founding Founding, IReadOnlyList<string> 
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
-            throw new CommandFailure(ExitCode.Failure, $"The data directory {data} cannot be read: {fault.Message}");
+            throw Failure($"The data directory {data} cannot be read: {fault.Message}");
         }
     }
 
@@ -68,7 +67,7 @@ internal sealed record ExistingCluster(Founding Founding, IReadOnlyList<string> 
         }
         catch (StorageOpenException fault) when (fault.IsDirectoryInUse)
         {
-            throw new CommandFailure(ExitCode.Failure, $"{fault.Message} Stop it, or choose another directory with --data.");
+            throw Failure($"{fault.Message} Stop it, or choose another directory with --data.");
         }
         catch (StorageOpenException)
         {

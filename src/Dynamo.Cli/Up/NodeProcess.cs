@@ -2,7 +2,6 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using System.Text;
-using Dynamo.Cli.Http;
 using Dynamo.Core;
 using Dynamo.Platform;
 
@@ -76,11 +75,11 @@ internal sealed class NodeProcess : IAsyncDisposable
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
-            throw new CommandFailure(ExitCode.Failure, $"The directory {launch.Options.Folder(launch.Index)} cannot be written: {fault.Message}");
+            throw Failure($"The directory {launch.Options.Folder(launch.Index)} cannot be written: {fault.Message}");
         }
         catch (Win32Exception fault)
         {
-            throw new CommandFailure(ExitCode.Failure, $"{launch.Executable} cannot be started: {fault.Message}");
+            throw Failure($"{launch.Executable} cannot be started: {fault.Message}");
         }
     }
 

@@ -163,7 +163,8 @@ internal static class UpDataDirectory
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
-            throw new CommandFailure(ExitCode.Failure, $"The data directory {options.Data} cannot be written: {fault.Message} Choose another with --data.");
+            throw Failure(
+                $"The data directory {options.Data} cannot be written: {fault.Message} Choose another with --data.");
         }
     }
 
@@ -202,10 +203,7 @@ internal sealed class UpOutput(Terminal terminal, bool json)
         lock (_lock) (json ? terminal.Error : terminal.Text).WriteLine(message);
     }
 
-    /// <summary>Prints a progress message to standard error, where scripts do not parse it.</summary>
-    public void Progress(string message) => PrintError(message);
-
-    /// <summary>Prints a message to standard error.</summary>
+    /// <summary>Prints an error or a progress message to standard error, where scripts do not parse it.</summary>
     public void PrintError(string message)
     {
         lock (_lock) terminal.Error.WriteLine(message);
@@ -292,7 +290,7 @@ internal static class Ports
                 if (ports.All(IsFree)) return first;
             }
 
-            throw new CommandFailure(ExitCode.Failure, "No free ports were found. Specify --http and --dynamodb.");
+            throw Failure("No free ports were found. Specify --http and --dynamodb.");
         }
     }
 

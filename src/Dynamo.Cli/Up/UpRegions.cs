@@ -16,10 +16,10 @@ internal static class UpRegions
     public static List<UpOptions> Plan(UpOptions first, int count, Func<UpOptions, UpOptions> complete)
     {
         if (count < 1 || count > Names.Length)
-            throw new CommandFailure(ExitCode.Usage, $"--regions is {count}; it must be 1 to {Names.Length}.");
+            throw UsageError($"--regions is {count}; it must be 1 to {Names.Length}.");
         if (count == 1) return [first];
-        var port = DynamoDbOption.FirstPort(first) ?? throw new CommandFailure(
-            ExitCode.Usage, "Regions are connected through the DynamoDB API. Give it a port with --dynamodb.");
+        var port = DynamoDbOption.FirstPort(first) ?? throw UsageError(
+            "Regions are connected through the DynamoDB API. Give it a port with --dynamodb.");
         var regions = Names.Take(count).Select((name, i) => i == 0 ? first with { Region = name } : complete(first with
         {
             Region = name,
@@ -32,7 +32,7 @@ internal static class UpRegions
 
         // Another program on such a port would receive the calls of the other regions.
         if (regions.SelectMany(PortsOf).FirstOrDefault(static used => !Ports.IsFree(used)) is > 0 and var taken)
-            throw new CommandFailure(ExitCode.Failure, $"Port {taken} is in use. Choose other ports with --dynamodb.");
+            throw Failure($"Port {taken} is in use. Choose other ports with --dynamodb.");
         return regions.ConvertAll(region => region with
         {
             RegionSettings = [("dynamo.dynamodb.region", region.Region!), .. regions.Select(PeerSetting)],

@@ -48,8 +48,7 @@ internal sealed class TableFollower
             var (arn, isEnabled) = await source.StreamOf(table, cancel);
             if (isFirst && !isEnabled)
             {
-                throw new CommandFailure(
-                    ExitCode.Failure,
+                throw Failure(
                     "The table has no stream to follow. Enable one in the source: aws dynamodb update-table "
                     + $"--table-name {TerminalText.ShellWord(table.Name)} "
                     + "--stream-specification StreamEnabled=true,StreamViewType=KEYS_ONLY");
@@ -71,11 +70,11 @@ internal sealed class TableFollower
             }
             catch (ApiException error)
             {
-                throw new CommandFailure(ExitCode.Failure, $"The stream at {streams.Address}: {error.Message}");
+                throw Failure($"The stream at {streams.Address}: {error.Message}");
             }
 
             if ((await new StoredTables(run.Target.Reader).Describe(copy.Name, cancel))?.Id != copy.Id)
-                throw new CommandFailure(ExitCode.Failure, "The table was deleted in the target during the copy.");
+                throw Failure("The table was deleted in the target during the copy.");
 
             // The stream does not report changes of indexes and other settings.
             if (await source.Describe(table.Name, cancel) is { } latest)
@@ -93,8 +92,7 @@ internal sealed class TableFollower
         if (!File.Exists(run.Options.CutoverFile)) return;
         if (isFirst)
         {
-            throw new CommandFailure(
-                ExitCode.Usage,
+            throw UsageError(
                 $"The --cutover-file {TerminalText.EscapeMessage(run.Options.CutoverFile)} exists before this copy "
                 + "has begun. "
                 + "Remove it, start the copy, and create it once the writers have stopped.");
@@ -119,7 +117,7 @@ internal sealed class TableFollower
             var gap = await FindNewStream(state, cancel) ?? await Copy(state, cancel)
                 ?? await FindNewStream(state, cancel);
             if (gap is null) break;
-            if (gaps == MaxGaps) throw new CommandFailure(ExitCode.Failure, $"The stream had {gaps} gaps. {gap}");
+            if (gaps == MaxGaps) throw Failure($"The stream had {gaps} gaps. {gap}");
             _run.Report.Warn($"{Subject}: changes may be missing, so the table is scanned again. {gap}");
             state = await Begin(cancel);
         }
@@ -136,8 +134,7 @@ internal sealed class TableFollower
         if ((loaded is null || loaded > export.Since)
             && DefinitionCopier.Unseen(_run.Checkpoint, _copy, long.MaxValue).Any())
         {
-            throw new CommandFailure(
-                ExitCode.Failure,
+            throw Failure(
                 "The notes record an earlier copy of this table, which the export could roll back. "
                 + "Omit --from-export, or start with a new table in the target.");
         }
@@ -154,7 +151,7 @@ internal sealed class TableFollower
     {
         var scan = new TableCopier(source, _run, CopyRun.NextNumber(_run.Checkpoint));
         if (await scan.CopyItems(_table, _copy, cancel) is not { IsComplete: true, NotTaken: 0 })
-            throw new CommandFailure(ExitCode.Failure, "Resolve the errors above, and run the copy again.");
+            throw Failure("Resolve the errors above, and run the copy again.");
     }
 
     // Fixes the position in the stream, before the scan that covers all earlier writes.

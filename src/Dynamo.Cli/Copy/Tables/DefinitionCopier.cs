@@ -46,12 +46,11 @@ internal sealed class DefinitionCopier(TableRun run)
     {
         var (copy, version) = await _target.ReadDefinition(table.Name, cancel);
         if (copy is { IsDeleting: true })
-            throw new CommandFailure(ExitCode.Failure, "The table is being deleted in the target. Run the copy again.");
+            throw Failure("The table is being deleted in the target. Run the copy again.");
         if (run.Options.UsesExistingTables) return (RequireFitting(table, copy), version);
         if (copy is null || (IdsFor(table).Contains(copy.Id) && copy.Keys.SequenceEqual(table.Keys)))
             return (copy, version);
-        throw new CommandFailure(
-            ExitCode.Failure,
+        throw Failure(
             "The target has another table of this name, which was left unchanged. Nothing was copied into it. "
             + "Copy into it with --existing, copy under another name with --table and --as, or delete that table.");
     }
@@ -106,15 +105,14 @@ internal sealed class DefinitionCopier(TableRun run)
     private TableDefinition RequireFitting(TableDefinition table, TableDefinition? copy)
     {
         if (copy is null)
-            throw new CommandFailure(ExitCode.Failure, "The target has no such table. Create it, or omit --existing.");
+            throw Failure("The target has no such table. Create it, or omit --existing.");
         if (string.Join(' ', CopiedSettings.SchemaDifferences(table, copy)) is { Length: > 0 } differences)
-            throw new CommandFailure(ExitCode.Failure, $"Give the target's table the source's schema: {differences}");
+            throw Failure($"Give the target's table the source's schema: {differences}");
 
         // A table that another tool has created has an id of its own.
         if (copy.Id == table.Id && !WasCopied(copy))
         {
-            throw new CommandFailure(
-                ExitCode.Failure,
+            throw Failure(
                 "The target's table has the source's id, so it is the source itself or an earlier copy of it. "
                 + "Check --from and --to. For an earlier copy, omit --existing.");
         }
@@ -123,13 +121,12 @@ internal sealed class DefinitionCopier(TableRun run)
         if (WasCopied(copy) && run.Checkpoint.GetSetting(OriginNote(copy)) != table.Id
             && !IdsFor(table).Contains(copy.Id))
         {
-            throw new CommandFailure(
-                ExitCode.Failure,
+            throw Failure(
                 "The target's table was copied from another table. To add this one's items, use another --notes.");
         }
 
         return copy.Status == "ACTIVE" ? copy
-            : throw new CommandFailure(ExitCode.Failure, $"The target's table is {copy.Status}. It must be active.");
+            : throw Failure($"The target's table is {copy.Status}. It must be active.");
     }
 
     // The definition is written before the items, so that the name is claimed and DeleteTable can undo a partial copy.
@@ -152,9 +149,7 @@ internal sealed class DefinitionCopier(TableRun run)
             return await Write(copy, version: 0, "created", cancel);
         }
 
-        throw new CommandFailure(
-            ExitCode.Failure,
-            $"{MaxRecreations} deleted copies of it are still being purged. Run the copy again later.");
+        throw Failure($"{MaxRecreations} deleted copies of it are still being purged. Run the copy again later.");
     }
 
     private async Task CreateType(CancellationToken cancel)
@@ -167,8 +162,7 @@ internal sealed class DefinitionCopier(TableRun run)
         {
             // A concurrent CreateTable may have created it.
             if (await _target.HasType(cancel)) return;
-            throw new CommandFailure(
-                ExitCode.Failure, $"Tables need version 0.5.0 or later on every node of the target. {failure.Message}");
+            throw Failure($"Tables need version 0.5.0 or later on every node of the target. {failure.Message}");
         }
     }
 
@@ -178,15 +172,14 @@ internal sealed class DefinitionCopier(TableRun run)
         // An older node could no longer list its tables.
         var level = copy.HasVectors ? await run.Target.ProtocolLevel(cancel) : FormatLevel.Newest;
         if (level < VectorLayout.Level)
-            throw new CommandFailure(ExitCode.Failure, VectorDefinition.TooOld("the target").Message);
+            throw Failure(VectorDefinition.TooOld("the target").Message);
         if (level < ExactSearch.Level) copy = VectorDefinition.AtLevel(copy, level);
 
         var value = ItemCopier.Sibling(TableCodec.Encode(copy));
         var error = await run.Target.Replace(TableType.CatalogKey(copy.Name), value, version, cancel);
         var stored = await _target.Describe(copy.Name, cancel);
         if (stored?.Id != copy.Id || CopiedSettings.Digest(stored) != CopiedSettings.Digest(copy))
-            throw new CommandFailure(
-                ExitCode.Failure, $"The table cannot be {verb}. {error ?? "It changed in the target."}");
+            throw Failure($"The table cannot be {verb}. {error ?? "It changed in the target."}");
         run.Report.Print($"{TableSelection.Subject(copy.Name)}: the table is {verb}.");
         return stored;
     }

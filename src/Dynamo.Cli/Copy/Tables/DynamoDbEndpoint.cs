@@ -34,8 +34,7 @@ internal sealed partial record DynamoDbEndpoint(Uri Url, string Region)
         if (!Uri.TryCreate(from[Prefix.Length..], UriKind.Absolute, out var url)
             || url is not { Scheme: "http" or "https", UserInfo: "", Query: "", Fragment: "" })
         {
-            throw new CommandFailure(
-                ExitCode.Usage,
+            throw UsageError(
                 $"--from must name the endpoint, without credentials: {Prefix}https://dynamodb.REGION.amazonaws.com.");
         }
 
@@ -44,7 +43,7 @@ internal sealed partial record DynamoDbEndpoint(Uri Url, string Region)
             : terminal.Variable("AWS_REGION") ?? terminal.Variable("AWS_DEFAULT_REGION") ?? DefaultRegion;
         return IsRegion(region)
             ? new DynamoDbEndpoint(url, region)
-            : throw new CommandFailure(ExitCode.Usage, $"The region must be a name such as {DefaultRegion}.");
+            : throw UsageError($"The region must be a name such as {DefaultRegion}.");
     }
 
     /// <summary>Returns the endpoint of the Streams API: a separate host at AWS, and otherwise this one.</summary>
@@ -53,7 +52,7 @@ internal sealed partial record DynamoDbEndpoint(Uri Url, string Region)
     {
         if (AwsHost(Url) is not { } host) return Url;
         if (host.Groups["vpc"].Success)
-            throw new CommandFailure(ExitCode.Usage, "With a VPC endpoint, --follow needs --from-streams.");
+            throw UsageError("With a VPC endpoint, --follow needs --from-streams.");
 
         // The Streams API has the same domains. In GovCloud, its ordinary IPv4 endpoint is the one for FIPS.
         var region = host.Groups["region"].Value;

@@ -136,7 +136,7 @@ internal sealed class DynamoDbSource(
         while (left.Count > 0) left = await pacer.Read(table, left.Count, isScan: false, Read, cancel);
         await RequireSame(table, cancel);
         var page = Convert(table, found);
-        return page.Errors is [var error, ..] ? throw new CommandFailure(ExitCode.Failure, error) : page.Items;
+        return page.Errors is [var error, ..] ? throw Failure(error) : page.Items;
 
         async Task<PacedRead<List<Dictionary<string, Sdk.AttributeValue>>>?> Read(int count)
         {
@@ -163,7 +163,7 @@ internal sealed class DynamoDbSource(
         (await Send(token => IfExists(client.DescribeTableAsync(table.Name, token)), cancel))?.Table is { } current
         && current.TableStatus != TableStatus.DELETING && SdkTables.IdOf(current) == table.Id
             ? current
-            : throw new CommandFailure(ExitCode.Failure, "The table was deleted in the source. Its copy is kept.");
+            : throw Failure("The table was deleted in the source. Its copy is kept.");
 
     public void Dispose() => client.Dispose();
 

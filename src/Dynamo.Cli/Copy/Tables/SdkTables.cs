@@ -101,8 +101,7 @@ internal static class SdkTables
         if (table.TableArn?.Split(':') is [_, _, _, _, TableDefinition.Account, ..]
             && table.Replicas?.Exists(static replica => replica.ReplicaStatus?.Value == "CREATING") == true)
         {
-            throw new CommandFailure(
-                ExitCode.Failure,
+            throw Failure(
                 "A replica is CREATING, so it may lack items, and this endpoint may serve that one. Wait until it is "
                 + "active, or give --from the HTTP address of a node.");
         }

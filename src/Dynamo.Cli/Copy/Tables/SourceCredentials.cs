@@ -28,8 +28,7 @@ internal sealed class SourceCredentials : AWSCredentials, IDisposable
             _fixed = new ImmutableCredentials(id, key, terminal.Variable("AWS_SESSION_TOKEN"));
         else if (!isAws)
         {
-            _onlyProfile = terminal.Variable("AWS_PROFILE") ?? throw new CommandFailure(
-                ExitCode.Usage,
+            _onlyProfile = terminal.Variable("AWS_PROFILE") ?? throw UsageError(
                 "Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE, for the source. Other credentials "
                 + "are used only if --from and any --from-streams are HTTPS endpoints of AWS.");
         }
@@ -65,8 +64,7 @@ internal sealed class SourceCredentials : AWSCredentials, IDisposable
                 var reason = TerminalText.Escape(error.Message.ReplaceLineEndings(" ").Trim());
                 throw _hasResolved
                     ? new CommandFailure(ExitCode.Unavailable, $"The source's credentials cannot be renewed. {reason}")
-                    : new CommandFailure(
-                        ExitCode.Usage,
+                    : UsageError(
                         "Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE, for the source. "
                         + $"With single sign-on, run 'aws sso login' first. {reason}");
             }

@@ -92,7 +92,7 @@ internal sealed class StoredTables(ICopySource store) : ITableSource
 
         // A deleted table loses its items in the background.
         if (await Describe(table.Name, cancel) is not { } current || current.Id != table.Id)
-            throw new CommandFailure(ExitCode.Failure, $"The table was deleted in {Name} while it was being read.");
+            throw Failure($"The table was deleted in {Name} while it was being read.");
         TableSelection.RequireFilled(current);
     }
 
@@ -129,12 +129,12 @@ internal sealed class StoredTables(ICopySource store) : ITableSource
     private static string FormatKey(Key key) => TerminalText.Escape(KeyText.Of(key.UserName.ToArray()));
 
     private static Item? IntactItemOf(Key key, ReadResponse response) => ValueOf(response) is not { } stored ? null
-        : StoredItem.TryDecode(stored.Value) ?? throw new CommandFailure(
-            ExitCode.Failure, $"The item {FormatKey(key)} is damaged, or has an unknown format.");
+        : StoredItem.TryDecode(stored.Value) ?? throw Failure(
+            $"The item {FormatKey(key)} is damaged, or has an unknown format.");
 
     private static void Require(DynamoError? error)
     {
-        if (error is not null) throw new CommandFailure(ExitCode.Failure, error.Message);
+        if (error is not null) throw Failure(error.Message);
     }
 
     private static T Decode<T>(Func<Value, T> decode, Sibling stored)
@@ -145,14 +145,14 @@ internal sealed class StoredTables(ICopySource store) : ITableSource
         }
         catch (Exception error) when (error is InvalidDataException or ApiException)
         {
-            throw new CommandFailure(ExitCode.Failure, error.Message);
+            throw Failure(error.Message);
         }
     }
 
     private async Task<Sibling?> Read(Key key, CancellationToken cancel) => (await Read([key], cancel))[0] switch
     {
         { IsError: true } failed =>
-            throw new CommandFailure(ExitCode.Failure, $"The catalog cannot be read in {Name}. {failed.Error}"),
+            throw Failure($"The catalog cannot be read in {Name}. {failed.Error}"),
         var response => ValueOf(response),
     };
 }

@@ -38,7 +38,7 @@ internal static class TableItems
         }
         catch (ApiException error)
         {
-            throw new CommandFailure(ExitCode.Failure, $"An item has an invalid key: {error.Message}");
+            throw Failure($"An item has an invalid key: {error.Message}");
         }
     }
 }

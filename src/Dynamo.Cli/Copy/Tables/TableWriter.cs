@@ -71,7 +71,7 @@ internal sealed class TableWriter(CopyTarget target, TableDefinition table, KeyR
     {
         var (current, _) = await ReadDefinition(cancel);
         if (current.IsCapturing)
-            throw new CommandFailure(ExitCode.Failure, "The table has a change log, which this node cannot write to.");
+            throw Failure("The table has a change log, which this node cannot write to.");
         await Parallel.ForEachAsync(
             part, new ParallelOptions { MaxDegreeOfParallelism = SingleWriteConcurrency, CancellationToken = cancel },
             async (i, token) => errors[i] = await target.Replace(
@@ -82,7 +82,7 @@ internal sealed class TableWriter(CopyTarget target, TableDefinition table, KeyR
         await _tables.ReadDefinition(table.Name, cancel) is ({ IsDeleting: false } current, var version)
         && current.Id == table.Id
             ? new Definition(current, version)
-            : throw new CommandFailure(ExitCode.Failure, "The table was deleted in the target.");
+            : throw Failure("The table was deleted in the target.");
 
     private sealed record Definition(TableDefinition Table, ulong Version);
 }

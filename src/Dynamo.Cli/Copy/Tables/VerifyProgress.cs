@@ -61,7 +61,7 @@ internal sealed class VerifyProgress(CopyNotes notes, string path) : IDisposable
     public VerifiedPart? Load(TableDefinition table, TableDefinition copy)
     {
         if (notes.GetSetting($"source {copy.Id}") is { } earlier && earlier != table.Id)
-            throw new CommandFailure(ExitCode.Usage, "The source's table has been replaced. Omit --resume.");
+            throw UsageError("The source's table has been replaced. Omit --resume.");
         notes.Keep($"source {copy.Id}", table.Id);
         return JsonSerializer.Deserialize<VerifiedPart?>(notes.GetSetting(copy.Id) ?? "null");
     }

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Net;
 using Dynamo.Bench.Figures;
-using Dynamo.Bench.Loads;
 using Dynamo.Bench.Processes;
 using Dynamo.Chaos.Beds;
 using Dynamo.Storage;

@@ -2,7 +2,6 @@ using System.Runtime.CompilerServices;
 using Dynamo.Bench.Figures;
 using Dynamo.Bench.Loads;
 using Dynamo.Bench.Processes;
-using Dynamo.Chaos.Tables;
 using static Dynamo.Bench.Scenarios.Vectors.VectorSet;
 
 namespace Dynamo.Bench.Scenarios.Vectors;
