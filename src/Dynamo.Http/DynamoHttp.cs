@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Hosting.Server.Abstractions;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -131,7 +132,10 @@ public sealed class DynamoHttp : IAsyncDisposable
     {
         public HttpContext CreateContext(IFeatureCollection contextFeatures)
         {
-            var http = HttpServer.ContextOf(contextFeatures);
+            // All requests of a connection share one context.
+            var connection = (IHostContextContainer<HttpContext>)contextFeatures;
+            if (connection.HostContext is DefaultHttpContext used) used.Initialize(contextFeatures);
+            var http = connection.HostContext ??= new DefaultHttpContext(contextFeatures);
             var isChunked = http.Request.Headers.ContainsKey("Transfer-Encoding");
             contextFeatures.Get<RequestLineInterceptor>()?.Begin(isChunked ? null : http.Request.ContentLength ?? 0);
             return http;

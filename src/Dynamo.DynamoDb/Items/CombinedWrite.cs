@@ -17,7 +17,8 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
     private readonly List<PendingWrite> _writes = [first];
 
     // The result of the previous turn, which saves the first attempt a read, and the result of this one.
-    private ItemRow? _assumed = queue.LastStored(first.Write.Key), _stored;
+    private ItemRow? _assumed = queue.LastStored(first.Write.Key);
+    private (Value? Value, Stored? Outcome) _stored;
     private bool _isExact = first.Write.Table.NeedsExactWrites;
 
     private enum Attempt
@@ -45,7 +46,7 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
             }
         }
 
-        queue.Leave(_key, _stored);
+        queue.Leave(_key, _stored.Value, _stored.Outcome);
         for (var i = 1; i < _writes.Count; i++) _writes[i].ReportInBackground();
         if (_writes.Count > 0) _writes[0].Report();
     }
@@ -115,7 +116,7 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
         var call = (writes is [var only] ? only : writes.MinBy(static write => write.Call.Remaining)!).Call;
         var isBlind = !_isExact && !writes.Exists(static write => write.NeedsRead);
         var assumed = isBlind ? null : _assumed;
-        (_assumed, _stored) = (null, null);
+        (_assumed, _stored) = (null, default);
         var old = isBlind ? null
             : assumed ?? await call.Items.ReadRow(_key, call.Remaining, _isExact).ConfigureAwait(false);
         var table = await call.Catalog.Get(first.Write.Table.Name).ConfigureAwait(false);
@@ -149,7 +150,7 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
         switch (await call.Node.Execute(request).ConfigureAwait(false))
         {
             case Stored stored:
-                _stored = value is null ? null : new ItemRow(value, stored.Context) { Version = stored.Version };
+                _stored = (value, stored);
                 _ = entries.CleanUp(isApplied: true);
                 await ItemStore.ConfirmReplica(call, table).ConfigureAwait(false);
                 await Reindexing.AfterWrite(call, _key, change).ConfigureAwait(false);

@@ -55,17 +55,18 @@ internal sealed class ItemQueue(TimeProvider time)
     }
 
     /// <summary>Passes an item's turn to the request that has waited longest.</summary>
-    public void Leave(Key key) => Leave(key, stored: null);
+    public void Leave(Key key) => Leave(key, value: null, stored: null);
 
-    /// <summary>Passes an item's turn on, together with the item that it has stored, or null.</summary>
-    public void Leave(Key key, ItemRow? stored)
+    /// <summary>Passes an item's turn on, together with the value that it has stored, or null.</summary>
+    public void Leave(Key key, Value? value, Stored? stored)
     {
         lock (_lock)
         {
             if (_busy[key] is { } waiters)
             {
                 var pause = ++waiters.Turns % TurnsBetweenPauses == 0 ? PauseAfter(waiters.TurnBeganAt) : TimeSpan.Zero;
-                waiters.LastStored = pause == TimeSpan.Zero ? stored : null;
+                waiters.LastStored = pause != TimeSpan.Zero || value is null ? null
+                    : new ItemRow(value, stored!.Context) { Version = stored.Version };
                 waiters.TurnBeganAt = time.GetTimestamp();
                 while (waiters.Queue.TryDequeue(out var next))
                     if (next.Turn.TrySetResult(pause)) return;

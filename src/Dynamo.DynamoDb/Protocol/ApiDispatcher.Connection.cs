@@ -9,14 +9,9 @@ internal sealed partial class ApiDispatcher
 {
     /// <summary>Serves the calls of one connection, one after another.</summary>
     /// <remarks>A call's state is in fields, because local variables would be allocated for every call.</remarks>
-    /// <param name="dispatcher">The dispatcher.</param>
-    /// <param name="service">Its service.</param>
-    /// <param name="http">The context that the connection's requests share.</param>
-    /// <param name="grant">
-    /// The permission of a caller whose token and origin the HTTP port has checked, or null to check a signature.
-    /// </param>
-    internal sealed class Connection(
-        ApiDispatcher dispatcher, DynamoDbService service, HttpContext http, Grant? grant = null)
+#pragma warning disable CA1001 // Between calls, the response holds no buffer.
+    internal sealed class Connection(ApiDispatcher dispatcher, DynamoDbService service, HttpContext http, Grant? grant)
+#pragma warning restore CA1001
     {
         // The next call reuses these three, unless Release drops them.
         private CallBodies? _bodies;
@@ -37,7 +32,11 @@ internal sealed partial class ApiDispatcher
             {
                 try
                 {
-                    await Receive().ConfigureAwait(false);
+                    var inFlight = Interlocked.Increment(ref dispatcher._inFlight);
+                    if (grant is null) _current.Signature = dispatcher._authenticator.CheckHeaders(http.Request);
+                    _current.Origin = _current.Origin.Claimed();
+                    dispatcher.Admit(inFlight);
+                    await _bodies!.Receive().ConfigureAwait(false);
                     await (_current.Running = Start()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                     _current.Running = _call!.Admission.Leave(_current.Running);
                     _current.Error = _current.Running.Exception?.InnerException as ApiException;
@@ -80,15 +79,6 @@ internal sealed partial class ApiDispatcher
             _bodies ??= new CallBodies(http, service.Admission, service.Time, MaxBodyBytes);
             if (_response is null) _response = new ResponseBody();
             else _response.Json.WriteStartObject();
-        }
-
-        private Task Receive()
-        {
-            var inFlight = Interlocked.Increment(ref dispatcher._inFlight);
-            _current.Signature = grant is null ? dispatcher._authenticator.CheckHeaders(http.Request) : null;
-            _current.Origin = _current.Origin.Claimed();
-            dispatcher.Admit(inFlight);
-            return _bodies!.Receive();
         }
 
         private Task Start()

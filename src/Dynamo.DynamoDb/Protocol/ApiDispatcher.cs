@@ -25,7 +25,8 @@ internal sealed partial class ApiDispatcher(DynamoDbService service, HttpOptions
     public Task Process(Connection connection) =>
         service.Node.RunCall(connection.Route, IsShort(connection.Http.Request));
 
-    /// <inheritdoc cref="Connection"/>
+    /// <summary>Creates the state of a connection, whose requests share a context.</summary>
+    /// <remarks>With a grant, the HTTP port has checked the token and origin, and no signature is needed.</remarks>
     public Connection Connect(HttpContext http, Grant? grant = null) => new(this, service, http, grant);
 
     private static bool IsShort(HttpRequest request) =>

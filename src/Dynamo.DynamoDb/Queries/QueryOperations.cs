@@ -16,7 +16,8 @@ internal static class QueryOperations
 
         var reader = await page.Open(ExpressionKinds.KeyCondition).ConfigureAwait(false);
         var keys = page.Keys!;
-        reader.Expressions.CheckFilterOmits([.. reader.Target.PartitionKeys, .. reader.Target.SortKeys]);
+        if (reader.Expressions.Filter is not null)
+            reader.Expressions.CheckFilterOmits([.. reader.Target.PartitionKeys, .. reader.Target.SortKeys]);
         if (reader.Target.Index is { IsLocal: false }) reader.Target.CheckProjects(reader.Expressions.Filter);
         if (reader.ExclusiveStart is { } start && !keys.Matches(start))
         {

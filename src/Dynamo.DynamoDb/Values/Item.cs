@@ -80,7 +80,7 @@ internal sealed class Item : IEquatable<Item>
     /// <summary>Returns those of the named top-level attributes that the item has.</summary>
     public Item Only(IEnumerable<string> names)
     {
-        var entries = new List<MapEntry>();
+        var entries = new List<MapEntry>(2);
         foreach (var name in names)
         {
             var utf8 = Encoding.UTF8.GetBytes(name);

@@ -11,7 +11,8 @@ namespace Dynamo.DynamoDb;
 /// </remarks>
 /// <param name="maxSize">The limit, in bytes as DynamoDB counts them.</param>
 /// <param name="tooLargeMessage">The error message for exceeding it.</param>
-internal sealed class ValueReader(int maxSize, string tooLargeMessage)
+/// <param name="parameter">The name with which that message begins.</param>
+internal sealed class ValueReader(int maxSize, string tooLargeMessage, string parameter = "")
 {
     /// <summary>The limit on the total size of the values in a request's expressions.</summary>
     public const int MaxOperandBytes = 2 * 1024 * 1024;
@@ -33,7 +34,7 @@ internal sealed class ValueReader(int maxSize, string tooLargeMessage)
     public bool IsExhausted => _remaining < 0;
 
     /// <summary>Creates the reader for all values of a request parameter that holds operands.</summary>
-    public static ValueReader ForOperands(string parameter) => new(MaxOperandBytes, parameter + " exceeds max size");
+    public static ValueReader ForOperands(string parameter) => new(MaxOperandBytes, " exceeds max size", parameter);
 
     /// <summary>Returns the calling thread's reader, for one item that is read at once.</summary>
     public static ValueReader ForItem()
@@ -179,7 +180,7 @@ internal sealed class ValueReader(int maxSize, string tooLargeMessage)
     private void Count(int bytes)
     {
         _remaining -= bytes;
-        if (IsExhausted) throw ApiException.Validation(tooLargeMessage);
+        if (IsExhausted) throw ApiException.Validation(parameter + tooLargeMessage);
     }
 
     private static int LengthOf(JsonElement list) => JsonInput.Expect(list, JsonValueKind.Array).GetArrayLength();

@@ -3,10 +3,7 @@ using System.Text;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Hosting.Server;
-using Microsoft.AspNetCore.Hosting.Server.Abstractions;
 using Microsoft.AspNetCore.Hosting.Server.Features;
-using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
@@ -76,14 +73,6 @@ internal sealed class HttpServer : IAsyncDisposable
 
     /// <inheritdoc cref="DynamoHttp.Port"/>
     public int Port { get; private set; }
-
-    /// <summary>Returns the context for a request. All requests of a connection share one.</summary>
-    public static HttpContext ContextOf(IFeatureCollection features)
-    {
-        var connection = (IHostContextContainer<HttpContext>)features;
-        if (connection.HostContext is DefaultHttpContext used) used.Initialize(features);
-        return connection.HostContext ??= new DefaultHttpContext(features);
-    }
 
     /// <summary>Binds the port and serves an application on it.</summary>
     /// <exception cref="HttpStartException">The port cannot be bound.</exception>
