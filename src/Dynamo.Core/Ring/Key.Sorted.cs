@@ -47,7 +47,10 @@ public sealed partial class Key
         key = null!;
         var escaped = Escaped(partitionKey);
         if (ValidateSortedParts(escaped.Length, sortKey.Length) is { } invalid) return invalid;
-        byte[] name = [.. escaped, Separator, .. sortKey];
+        Span<byte> name = stackalloc byte[escaped.Length + 1 + sortKey.Length];
+        escaped.CopyTo(name);
+        name[escaped.Length] = Separator;
+        sortKey.CopyTo(name[(escaped.Length + 1)..]);
 
         // Validating and encoding the bucket costs more than the rest of the key.
         if (t_previousSorted is { } previous && previous.Bucket == bucket)
