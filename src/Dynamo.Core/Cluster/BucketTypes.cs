@@ -50,7 +50,8 @@ public static partial class BucketTypes
 
     /// <summary>Returns the error message for a type that may exist although a node does not know it.</summary>
     internal static string NotYetKnownMessage(NodeId node, string type) =>
-        $"{node} does not know the bucket type {type} yet. Try again, or use another node.";
+        $"{node} does not know {(type == TableType.Name ? "the tables" : $"the bucket type {type}")} yet. "
+        + "Start any member that is down and try again, or use another node.";
 
     /// <summary>Checks whether a type can be created. An inactive type may be created again.</summary>
     internal static DynamoError? ValidateNew(string type, ImmutableSortedDictionary<string, BucketType> existing) =>

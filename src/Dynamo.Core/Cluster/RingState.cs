@@ -101,7 +101,8 @@ public sealed record RingState(
     internal ImmutableSortedDictionary<string, ConsistentType> CommittedTypes { get; init; } = ConsistentType.None;
 
     /// <summary>The ending of an error message about the protocol level, which lists <see cref="Unsaid"/>.</summary>
-    internal string PendingUpgradeSuffix => Unsaid.IsEmpty ? "." : $"; waiting for: {string.Join(", ", Unsaid)}.";
+    internal string PendingUpgradeSuffix => Unsaid.IsEmpty ? "." : $"; waiting for: {string.Join(", ", Unsaid)}. "
+        + "Start each that is down, and upgrade each that runs an earlier version.";
 
     /// <summary>Returns the error for a feature whose protocol level is not active yet, or null if it is.</summary>
     /// <param name="level">The protocol level that introduced the feature.</param>
@@ -110,7 +111,8 @@ public sealed record RingState(
     {
         if (FormatLevel >= level) return null;
         if (NotServingError is { } notServing) return notServing;
-        var advice = level > Core.FormatLevel.LastAutomatic ? $" {Upgrades.Advice}" : "";
+        // A new cluster activates its first level without being finalized.
+        var advice = level > Core.FormatLevel.LastAutomatic && SpokenLevel > 0 ? $" {Upgrades.Advice}" : "";
         return KnowsLevel && SpokenLevel < level
             ? new(ErrorCode.UpgradeRequired, message + PendingUpgradeSuffix + advice)
             : new(ErrorCode.Unavailable, "The node has not yet learned the cluster's state" + PendingUpgradeSuffix);

@@ -111,7 +111,8 @@ internal sealed class DynamoDbService
     public string? WhyUnavailable()
     {
         if (Node.View()?.Rings is not { } rings) return $"{Node.Self} is not running.";
-        return (rings.NotServingError ?? rings.RequireLevel(TransactionLimits.Level, LevelRequirement))?.Message;
+        var requirement = rings.SpokenLevel > 0 ? LevelRequirement : "Tables need every member to have started once";
+        return (rings.NotServingError ?? rings.RequireLevel(TransactionLimits.Level, requirement))?.Message;
     }
 
     /// <summary>Logs a failure of background work.</summary>

@@ -69,6 +69,20 @@ public class ClusterDiagnosisTests
     }
 
     [Theory]
+    [InlineData(0, true, ClusterDiagnosis.Outage)]
+    [InlineData(12, true, ClusterDiagnosis.Degraded)]
+    [InlineData(0, false, ClusterDiagnosis.Unknown)]
+    public void Level_0_is_an_outage_only_if_it_is_known_to_be_that_of_the_cluster(
+        int levelOfPeer, bool knowsCluster, string state)
+    {
+        var empty = new MemberHealth("a", true, false, Sound with { ProtocolLevelInUse = 0 });
+        var peer = new MemberHealth("b", true, false, Sound with { ProtocolLevelInUse = levelOfPeer });
+        var survey = new SurveyStatus(false, null, [], [], Impact: knowsCluster ? [new(Impact.Ordinary, 0, 0)] : []);
+
+        Assert.Equal(state, ClusterDiagnosis.Of(new([empty, peer, Down], survey, [])).State);
+    }
+
+    [Theory]
     [InlineData(true, ClusterDiagnosis.Healthy)]
     [InlineData(false, ClusterDiagnosis.Degraded)]
     public void Only_a_node_that_joins_or_leaves_may_reject_requests(bool isChanging, string state)

@@ -91,7 +91,8 @@ public class BucketTypesTests
 
         cluster.Run(TimeSpan.FromSeconds(30));
         Assert.Equal(
-            "Bucket types cannot be created until every member runs a version that supports them; waiting for: n03.",
+            "Bucket types cannot be created until every member runs a version that supports them; waiting for: n03. "
+                + "Start each that is down, and upgrade each that runs an earlier version.",
             Assert.IsType<NotReady>(cluster.SetProperties(First, TypedBucket.OfType("kv"), BucketProperties.Standard)).Reason);
         AssertUnknown(cluster, First);
         cluster.FormatLevels[Third] = 1;

@@ -27,16 +27,18 @@ public sealed class HostingTests
         Assert.Equal(503, (await cluster.Post("PutItem", put)).Status);
     }
 
-    [Fact]
-    public async Task Below_protocol_level_7_calls_fail_with_the_reason()
+    [Theory]
+    [InlineData(6, "until every member runs version 0.5.0")]
+    [InlineData(0, "need every member to have started once")]
+    public async Task Below_protocol_level_7_calls_fail_with_the_reason(int level, string reason)
     {
         await using var cluster = await TestCluster.StartAsync(
-            static _ => OneNode with { Settings = NodeSettings.Standard with { FormatLevel = 6 } });
+            _ => OneNode with { Settings = NodeSettings.Standard with { FormatLevel = level } });
 
         var (status, body) = await cluster.Post("ListTables", "{}");
 
         Assert.Equal(503, status);
-        Assert.Contains("until every member runs version 0.5.0", body.GetProperty("message").GetString());
+        Assert.Contains(reason, body.GetProperty("message").GetString());
         Assert.Equal(HttpStatusCode.ServiceUnavailable, await Health(cluster.Embedded.DynamoDbUrl));
     }
 

@@ -43,11 +43,12 @@ internal sealed record ClusterDiagnosis(
         var findings = ClusterFindings.Of(status);
         var faults = findings.FindAll(static finding => finding.NeedsAction);
         var impact = (status.Survey?.Impact ?? []).Select(data => Qualify(data, faults, status)).ToList();
+        if (status.AwaitsFirstLevel) impact.Insert(0, new(Core.Impact.Tables, UnavailableShare: 1, SpareNodes: -1));
         var isOutage = impact.Exists(static data => data.UnavailableShare > 0)
             || faults.Exists(static finding => finding.Check is "table_outage" or "no_majority" or "majority_lost");
         var state = isOutage ? Outage : faults.Count == 0 ? Healthy : impact.Count == 0 ? Unknown : Degraded;
         var linked = findings.ConvertAll(finding =>
-            finding.NeedsAction && RootOf(finding, faults, status.Survey, isOutage) is var root && root != finding
+            finding.NeedsAction && RootOf(finding, faults, status, isOutage) is var root && root != finding
                 ? finding with { FollowsFrom = findings.IndexOf(root) }
                 : finding);
         return new(state, Summarize(state, impact, status), impact, linked, status.Survey);
@@ -66,7 +67,7 @@ internal sealed record ClusterDiagnosis(
     }
 
     private static HealthFinding RootOf(
-        HealthFinding finding, List<HealthFinding> faults, SurveyStatus? survey, bool isOutage)
+        HealthFinding finding, List<HealthFinding> faults, ClusterStatus status, bool isOutage)
     {
         var (check, subject) = (finding.Check, finding.Subject);
         var root = !Symptoms.Contains(check) ? finding
@@ -79,11 +80,12 @@ internal sealed record ClusterDiagnosis(
         var lost = faults.Find(static other => other.Check == "majority_lost");
         var down = faults.Find(static other => other.Check == "unreachable")
             ?? faults.Find(static other => other.Check == "unresponsive");
-        var cause = !isOfOutage && !OfDownNode.Contains(root.Check) ? null
+        var isOfDownNode = OfDownNode.Contains(root.Check) || (root.Check == "refilling" && status.AwaitsFirstLevel);
+        var cause = !isOfOutage && !isOfDownNode ? null
             : lost is not null && root.Check != "retained" ? lost
-            : isOfOutage && survey?.TableOutage is { Start: [] } ? null
+            : isOfOutage && status.Survey?.TableOutage is { Start: [] } ? null
             : down;
-        return cause is null ? root : RootOf(cause, faults, survey, isOutage);
+        return cause is null ? root : RootOf(cause, faults, status, isOutage);
     }
 
     private static string Summarize(string state, List<Impact> impact, ClusterStatus status)

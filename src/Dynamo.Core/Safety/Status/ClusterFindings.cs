@@ -16,6 +16,11 @@ internal static class ClusterFindings
             .. Comparisons(status.Members),
             .. status.OtherFindings,
         ];
+        if (status.AwaitsFirstLevel)
+            all.Add(new(
+                Error, "table_outage", "",
+                "Tables, bucket types, data types, indexes and TTLs are unavailable until a protocol level is active.",
+                "Start every member once."));
         return [.. all.OrderBy(static f => f.Severity).DistinctBy(static f => (f.Check, f.Cause))];
     }
 
@@ -69,6 +74,8 @@ internal static class ClusterFindings
         // A node counts from its own start, so the longest time is the most accurate.
         var seconds = status.Members.Max(member => member.Report?.UnreachableSeconds?.GetValueOrDefault(name));
         var state = seconds > 0 ? $"has been down for {TimeText.Of(TimeSpan.FromSeconds(seconds.Value))}" : "is down";
+        if (status.AwaitsFirstLevel)
+            return $"{name} {state}, and a new cluster serves tables only once every member has started.";
         var awaitsLevel = status.Members.Any(static member => member.Report is
         { ProtocolLevel: >= OutSet.Level, ProtocolLevelInUse: > 0 and < OutSet.Level });
         return $"{name} {state}{(awaitsLevel ? ", and healing waits until the upgrade is finalized" : "")}.";

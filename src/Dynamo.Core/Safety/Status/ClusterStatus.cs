@@ -5,7 +5,13 @@ namespace Dynamo.Core;
 /// <param name="Survey">The result of the safety survey; null if no member can run it.</param>
 /// <param name="OtherFindings">The findings that concern no member, such as those of the tables.</param>
 internal sealed record ClusterStatus(
-    IReadOnlyList<MemberHealth> Members, SurveyStatus? Survey, IEnumerable<HealthFinding> OtherFindings);
+    IReadOnlyList<MemberHealth> Members, SurveyStatus? Survey, IEnumerable<HealthFinding> OtherFindings)
+{
+    /// <summary>Whether no protocol level is active because a member is down, as in a new cluster.</summary>
+    /// <remarks>A node that has yet to learn the level reports 0 too, but its survey has no impact.</remarks>
+    public bool AwaitsFirstLevel => Survey?.Impact is [_, ..] && Members.Any(static member => !member.IsReachable)
+        && Members.Max(static member => member.Report?.ProtocolLevelInUse) == 0;
+}
 
 /// <summary>A node of the current or the pending ring.</summary>
 /// <param name="Name">Its name.</param>
@@ -27,7 +33,7 @@ internal sealed record MemberHealth(
 
     /// <summary>Returns the remedy for a node that <see cref="IsMissing"/>.</summary>
     public static string MissingRemedy(string name) =>
-        "Start it (see docs/operations/membership.md, or restart 'dynamo up'), "
+        "Start it if it is not running (see docs/operations/membership.md, or restart 'dynamo up'), "
         + $"or cancel the join with 'dynamo cluster remove {name}', then commit.";
 }
 

@@ -1,0 +1,57 @@
+using Dynamo.Testing;
+
+namespace Dynamo.Core.Tests.Membership;
+
+/// <summary>A new cluster whose third initial member has never started, so that no protocol level is active.</summary>
+public class UnstartedMemberTests
+{
+    private static readonly NodeId First = new("n01"), Second = new("n02"), Third = new("n03");
+
+    private readonly VirtualCluster _cluster = new(3);
+
+    public UnstartedMemberTests()
+    {
+        foreach (var node in _cluster.Nodes) _cluster.Kill(node, wipe: true);
+        _cluster.Start(First);
+        _cluster.Start(Second);
+        _cluster.Run(TimeSpan.FromSeconds(30));
+    }
+
+    [Fact]
+    public void It_is_the_only_cause_of_an_outage_that_ends_when_it_starts()
+    {
+        var diagnosis = Diagnose();
+
+        Assert.StartsWith("Outage: for tables, all requests fail; for ordinary buckets, all", diagnosis.Summary);
+        Assert.StartsWith(
+            "n03 is down, and a new cluster serves tables only once every member has started. Start it",
+            $"{Assert.Single(diagnosis.Causes)}");
+
+        _cluster.Start(Third);
+        _cluster.Run(TimeSpan.FromSeconds(60));
+        Assert.Equal(ClusterDiagnosis.Healthy, Diagnose().State);
+    }
+
+    [Fact]
+    public void Errors_advise_starting_it_instead_of_finalizing_or_only_retrying()
+    {
+        var error = _cluster.Machine(First).View!.Rings!.RequireLevel(FormatLevel.Newest, "No")!;
+        var read = _cluster.Execute(First, new GetRequest(Key.OfSorted(TableType.Name, "1", "k", ""), new()));
+
+        Assert.Equal(ErrorCode.UpgradeRequired, error.Code);
+        Assert.Equal(
+            "No; waiting for: n03. Start each that is down, and upgrade each that runs an earlier version.",
+            error.Message);
+        Assert.StartsWith(
+            "n01 does not know the tables yet. Start any member that is down", Assert.IsType<NotReady>(read).Reason);
+    }
+
+    private ClusterDiagnosis Diagnose()
+    {
+        var survey = Assert.IsType<SafetyReport>(_cluster.Execute(First, new SafetyRequest()));
+        var view = _cluster.Machine(First).View!;
+        var members = MemberHealth.In(
+            view, node => node == First ? new NodeReport { ProtocolLevelInUse = view.FormatLevel } : null);
+        return ClusterDiagnosis.Of(new([.. members], SurveyStatus.Of(survey), []));
+    }
+}
