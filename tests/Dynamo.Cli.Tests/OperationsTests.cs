@@ -128,7 +128,9 @@ public sealed class OperationsTests : IAsyncLifetime
             """);
         second.On("GET /admin/node", 200, $$"""{"name":"node2","version":"1.1.0","clock":"{{DateTime.UtcNow:O}}","absence":"node2 is refused by node1: it is older."}""");
         var config = new JsonObject { ["node"] = "node2", ["cluster"] = "xyz", ["http_url"] = "http://elsewhere:8098" };
+        config["others"] = JsonNode.Parse("""[{"name":"node1"},{"name":"replaced"}]""");
         findings = await ClusterChecks.Run(new Uri(_node.Url), new NodeAccess(), CancellationToken.None, config);
+        Assert.Equal("""[{"name":"node1"}]""", config["others"]!.ToJsonString());
         Assert.Equal(["fail cluster", "warn name", "ok clock", "warn open files", "ok clock", "fail node", "fail node", "ok versions"], findings.Select(static f => $"{f.Level} {f.What}"));
         Assert.Equal("The configuration has cluster id xyz, but the running cluster has abc and will reject node2.", findings[0].Sentence);
         Assert.Equal("A process at akka.tcp://dynamo@h:1 claims to be node3 and is rejected: its dynamo.cluster.key is different.", findings[5].Sentence);

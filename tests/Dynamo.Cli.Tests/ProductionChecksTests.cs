@@ -25,6 +25,20 @@ public class ProductionChecksTests
     }
 
     [Theory]
+    [InlineData("sqlite", "These nodes have not reported their engine: down.", "Check again")]
+    [InlineData("memory", "These nodes do not report a durable engine: up.", "Start the node with")]
+    public void A_node_that_is_down_is_not_told_to_change_its_engine(string engine, string message, string advice)
+    {
+        MemberResponse[] members = [new("up", 1, "", 10, true, ""), new("down", 1, "", 10, false, "")];
+
+        var finding = ProductionChecks.OfNodes(members, [new() { Name = "up", Storage = new(engine, Error: null) }])
+            .Single(static found => found.What == "storage");
+
+        Assert.Equal(("warn", message), (finding.Level, finding.Sentence));
+        Assert.StartsWith(advice, finding.Advice);
+    }
+
+    [Theory]
     [InlineData(1, "", "")]
     [InlineData(1, "t", "backups")]
     [InlineData(60, "", "backups")]

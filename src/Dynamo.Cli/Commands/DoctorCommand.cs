@@ -61,6 +61,11 @@ internal static class DoctorCommand
             var (findings, isProduction) = (new List<Finding>(), parse.GetValue(production));
             var nodeConfig = file is null ? null
                 : await Check(node, file.FullName, parse.GetValue(settings) ?? [], findings, cancel);
+
+            // Compare with a cluster only if --url is explicit: an unrelated one may run at the default address.
+            // It comes first, so that initial members that have left the ring are not probed.
+            var ofCluster = parse.GetResult(session.Url) is not { Implicit: false } ? [] : await ClusterChecks.Run(
+                parse.GetValue(session.Url)!, session.Access(parse), cancel, nodeConfig, isProduction);
             if (nodeConfig is not null)
             {
                 var running = await RunningNode.Detect(nodeConfig, cancel);
@@ -71,11 +76,7 @@ internal static class DoctorCommand
             if (isProduction && file is null)
                 findings.Add(Finding.Warn(
                     "configuration", "TLS, authentication and the disk were not checked.", "Add --config FILE."));
-
-            // Compare with a cluster only if --url is explicit: an unrelated one may run at the default address.
-            if (parse.GetResult(session.Url) is { Implicit: false })
-                findings.AddRange(await ClusterChecks.Run(
-                    parse.GetValue(session.Url)!, session.Access(parse), cancel, nodeConfig, isProduction));
+            findings.AddRange(ofCluster);
             if (session.WantsJson(parse)) session.Terminal.Json(findings);
             else Show(session.Terminal, findings);
             var hasFailed = findings.Exists(f => f.Level == "fail" || (isProduction && f.Level == "warn"));

@@ -16,7 +16,7 @@ internal static class ClusterChecks
     /// <param name="url">The address of any node.</param>
     /// <param name="access">The credentials and TLS settings.</param>
     /// <param name="cancel">Cancels the checks.</param>
-    /// <param name="config">A node configuration to compare with the cluster; null for none.</param>
+    /// <param name="config">A node configuration to compare, or null. Former members are removed from it.</param>
     /// <param name="isProduction">Whether to add the <see cref="ProductionChecks"/>.</param>
     public static async Task<IReadOnlyList<Finding>> Run(
         Uri url, NodeAccess access, CancellationToken cancel, JsonObject? config = null, bool isProduction = false)
@@ -28,6 +28,7 @@ internal static class ClusterChecks
             var (cluster, listing, reports) = (health.Cluster, health.Tables, health.Reports);
             var findings = new List<Finding>();
             if (config is not null) findings.AddRange(CheckConfiguration(config, cluster));
+            config?["others"]?.AsArray().RemoveAll(other => health.Rows.All(r => r.Member.Name != $"{other!["name"]}"));
             var members = new MemberConnector(client, cluster.Self, cluster.Id, access);
             foreach (var row in health.Rows)
             {

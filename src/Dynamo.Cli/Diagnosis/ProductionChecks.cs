@@ -25,11 +25,15 @@ internal static class ProductionChecks
             partitions >= PartitionsPerNode * members.Count, "partitions", $"The ring has {partitions}.",
             "With fewer than ten per node, data is spread unevenly. Copy it to a cluster that has more.");
 
-        var durable = reports.Where(static node => node.Storage?.Engine is not (null or "memory"));
-        yield return NoneLacks(
-            "storage", "a durable engine", "node",
-            members.Select(static member => member.Name).Except(durable.Select(static node => node.Name!)),
-            "Start the node with a dynamo.storage.engine other than memory.");
+        var engines = members.ToLookup(
+            member => reports.FirstOrDefault(node => node.Name == member.Name)?.Storage?.Engine, static m => m.Name);
+        yield return engines.Contains(null) && !engines.Contains("memory")
+            ? Finding.Warn(
+                "storage", $"These nodes have not reported their engine: {string.Join(", ", engines[null])}.",
+                "Check again once they respond.")
+            : NoneLacks(
+                "storage", "a durable engine", "node", engines["memory"],
+                "Start the node with a dynamo.storage.engine other than memory.");
     }
 
     public static IEnumerable<Finding> OfTables(TableListing listing)

@@ -17,7 +17,7 @@ internal sealed record NodeChangeProgress(string Name, string Step, int? Transfe
     {
         "silent" when Error is not null => $"{Name}: {Error}",
         "silent" => $"{Name}: unresponsive; waiting for it",
-        "missing" => $"{Name}: was never started; waiting for it. {MemberHealth.MissingRemedy(Name)}",
+        "missing" => $"{Name}: has not contacted the cluster yet. {MemberHealth.MissingRemedy(Name)}",
         "settled" when TransfersLeft > 0 => $"{Name}: settled, {TransfersLeft} comparisons left before it drops its former partitions",
         _ => TransfersLeft > 0 ? $"{Name}: {Step}, {TransfersLeft} transfers left" : $"{Name}: {Step}",
     };

@@ -173,7 +173,7 @@ internal sealed partial class OffsiteCommand(Session session)
                 }
 
                 var uploads = status.Uploads.Select(static part => $" {part.Table} is {part.Progress:P0} uploaded.");
-                progress.Report($"The restore point is at round {status.PointRound}.{string.Concat(uploads)}");
+                progress.Report($"The restore point does not include recent writes yet.{string.Concat(uploads)}");
                 await Task.Delay(PollEvery, Time, cancel);
             }
         });
