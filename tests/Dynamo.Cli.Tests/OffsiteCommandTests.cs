@@ -4,6 +4,7 @@ using Dynamo.Core;
 using Dynamo.DynamoDb;
 using Dynamo.Embedded;
 using Dynamo.Platform;
+using Dynamo.Prerequisites;
 
 namespace Dynamo.Cli.Tests;
 
@@ -281,6 +282,26 @@ public sealed class OffsiteCommandTests : TableCopyFixture
             await Write(cluster, "carts", key, value);
             await Protect(cluster);
             Exits(0, await Run(cluster, "backup", "--all", "--to", PathOf(key + value), "--offsite", Location));
+        }
+    }
+
+    [RootFact]
+    public async Task An_image_that_root_uploads_belongs_to_the_owner_of_the_timeline()
+    {
+        await using var cluster = await StartCluster(data: "nodes");
+        await CreateFilled(cluster);
+        await Protect(cluster);
+        var user = new FileOwner(1234, 5678);
+        Assert.All(Directory.GetDirectories(Location), directory => Assert.True(user.TryAssign(directory)));
+
+        Exits(0, await Run(cluster, "backup", "--all", "--to", PathOf("local"), "--offsite", Location));
+
+        foreach (var name in (string[])["images", "chunks", "receipts"])
+        {
+            var directory = Assert.Single(Directory.GetDirectories(Location, name, SearchOption.AllDirectories));
+            var entries = Directory.GetFileSystemEntries(directory, "*", SearchOption.AllDirectories);
+            Assert.NotEmpty(entries);
+            Assert.All(entries.Append(directory), path => Assert.Equal(user, FileOwner.Of(path)));
         }
     }
 

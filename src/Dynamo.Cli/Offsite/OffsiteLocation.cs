@@ -18,6 +18,9 @@ internal sealed class OffsiteLocation : IDisposable
         _keys = KeyFile.Read(keyFile ?? terminal.Variable("DYNAMO_OFFSITE_KEY_FILE"));
         _storage = new ObjectStorage(s3, Time);
         Store = _storage.Open(location);
+
+        // The nodes own the directory of their timeline, and must be able to read and delete what root adds to it.
+        if (Store is DirectoryStore directory) directory.InheritsOwner = Environment.IsPrivilegedProcess;
     }
 
     public IObjectStore Store { get; }

@@ -16,6 +16,9 @@ internal sealed class DirectoryStore(string root, string keyPrefix = "") : IObje
 
     public string Location { get; } = Path.TrimEndingDirectorySeparator(Path.Join(root, keyPrefix));
 
+    /// <summary>Whether new entries are given to the owner of their top-level directory, which needs root.</summary>
+    public bool InheritsOwner { get; set; }
+
     public Task Put(string key, ReadOnlyMemory<byte> content, CancellationToken cancel) => Run(
         () =>
         {
@@ -117,6 +120,15 @@ internal sealed class DirectoryStore(string root, string keyPrefix = "") : IObje
         !Path.Exists(entry.FullName) || entry.LinkTarget is null ? entry : throw new ObjectStoreException(
             ObjectFault.Rejected, $"{entry.FullName} is a symbolic link. Replace it with a copy or a mount.");
 
+    private static void Assign(string path, FileOwner? owner)
+    {
+        if (owner is not { IsRoot: false } user || user.TryAssign(path)) return;
+
+        // Some file systems have one fixed owner, and a concurrent delete may have removed an empty directory.
+        if (FileOwner.Of(path) is { } actual && actual.User != user.User)
+            throw new UnauthorizedAccessException($"{path} cannot be given to {user}. Run the command as that user.");
+    }
+
     private string PathOf(string key)
     {
         var path = Path.Join(root, ObjectStoreException.RequireKey(keyPrefix + key));
@@ -132,12 +144,15 @@ internal sealed class DirectoryStore(string root, string keyPrefix = "") : IObje
     {
         var path = PathOf(key);
         RequireRoot();
-        foreach (var parent in ParentsOf(key)) PrivateFiles.CreateDirectory(parent);
+        var owner = InheritsOwner ? FileOwner.Of(Path.Join(Location, key.Split('/')[0])) : null;
+        foreach (var parent in ParentsOf(key).Where(static parent => !Directory.Exists(parent)))
+            Assign(PrivateFiles.CreateDirectory(parent), owner);
         var temporary = Path.Join(Path.GetDirectoryName(path), Unfinished + Path.GetRandomFileName());
         try
         {
             using (var file = new SteadyFile(temporary, FileMode.CreateNew))
             {
+                Assign(temporary, owner);
                 file.Write(content);
                 file.Sync();
             }
