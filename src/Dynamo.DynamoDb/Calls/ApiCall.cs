@@ -57,9 +57,5 @@ internal sealed class ApiCall(DynamoDbService service, RequestReader request, Ut
             : ShortestTimeout;
 
     /// <summary>Turns a call that has ended, and that no task uses, into the next one of its connection.</summary>
-    public ApiCall Restart()
-    {
-        _startedAt = Time.GetTimestamp();
-        return this;
-    }
+    public void Restart() => _startedAt = Time.GetTimestamp();
 }

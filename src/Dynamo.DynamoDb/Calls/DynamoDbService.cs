@@ -94,10 +94,12 @@ internal sealed class DynamoDbService
 
     /// <summary>Begins a call, which must end with <see cref="CallAdmission.Leave"/>.</summary>
     /// <remarks>It reuses the previous call with the same reader and writer, if one is given.</remarks>
-    public ApiCall Begin(RequestReader request, Utf8JsonWriter response, ApiCall? previous = null) =>
-        WhyUnavailable() is { } reason
-            ? throw ApiException.Unavailable(reason)
-            : previous?.Restart() ?? new ApiCall(this, request, response);
+    public ApiCall Begin(RequestReader request, Utf8JsonWriter response, ApiCall? previous = null)
+    {
+        if (WhyUnavailable() is { } reason) throw ApiException.Unavailable(reason);
+        previous?.Restart();
+        return previous ?? new ApiCall(this, request, response);
+    }
 
     /// <summary>Runs a call of the node's own, with every permission, and discards its response.</summary>
     public async Task Call(ApiOperation operation, JsonObject request)

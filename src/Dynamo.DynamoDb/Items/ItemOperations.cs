@@ -11,14 +11,15 @@ internal static class ItemOperations
         var isConsistent = request.Boolean("ConsistentRead") ?? false;
         var capacity = ConsumedCapacity.Read(call);
         request.ThrowIfInvalid();
-        var key = ValueReader.ForItem().ReadItem(keyJson);
+        var key = ValueReader.ReadItem(keyJson);
         var projection = RequestExpressions.Read(request.Json, ExpressionKinds.Projection).Projection;
 
         var (table, storedKey) = await AdmitRead(call, tableName, key).ConfigureAwait(false);
         var outcome = await call.Items.Get(storedKey, call.Remaining).ConfigureAwait(false);
         var found = StoredItem.AttributesIn(call.Items.Measured(storedKey, outcome));
 
-        if (found is { } map) call.Response.WriteItem("Item", projection?.Apply(new Item(map)).Map ?? map);
+        if (found is not null) call.Response.WritePropertyName("Item");
+        if (found is { } map) ValueWriter.WriteMap(call.Response, projection?.Apply(new Item(map)).Map ?? map);
         if (!capacity.IsRequested) return;
         capacity.AddRead(table, found is null ? 0 : new Item(found.Value).Size, isConsistent);
         capacity.WriteTo(call.Response);

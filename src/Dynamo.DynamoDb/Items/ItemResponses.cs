@@ -6,13 +6,9 @@ namespace Dynamo.DynamoDb;
 internal static class ItemResponses
 {
     /// <summary>Writes an item as a member of the current object.</summary>
-    public static void WriteItem(this Utf8JsonWriter writer, string name, Item item) =>
-        writer.WriteItem(name, item.Map);
-
-    /// <summary>Does the same for an item's attributes.</summary>
-    public static void WriteItem(this Utf8JsonWriter writer, string name, AttributeValue map)
+    public static void WriteItem(this Utf8JsonWriter writer, string name, Item item)
     {
         writer.WritePropertyName(name);
-        ValueWriter.WriteMap(writer, map);
+        item.Write(writer);
     }
 }

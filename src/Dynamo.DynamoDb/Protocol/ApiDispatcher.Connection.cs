@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.IO.Hashing;
-using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 
 namespace Dynamo.DynamoDb;
@@ -24,10 +23,17 @@ internal sealed partial class ApiDispatcher
 
         public Func<Task> Route => field ??= () => dispatcher.Route(this);
 
+        public string Target => http.Request.Headers["X-Amz-Target"].ToString();
+
         /// <summary>Serves the current request as a call.</summary>
         public async Task Serve()
         {
-            Begin();
+            var operation = ApiOperations.Find(Target) ?? (grant is null ? null : ConsoleOperations.Find(Target));
+            var requestId = $"{dispatcher._requestIdPrefix}{Interlocked.Increment(ref dispatcher._requests):X16}";
+            _current = new CallState(service, new CallOrigin(http, requestId), operation);
+            _bodies ??= new CallBodies(http, service.Admission, service.Time, MaxBodyBytes);
+            _response?.Json.WriteStartObject();
+            _response ??= new ResponseBody();
             try
             {
                 try
@@ -36,7 +42,7 @@ internal sealed partial class ApiDispatcher
                     if (grant is null) _current.Signature = dispatcher._authenticator.CheckHeaders(http.Request);
                     _current.Origin = _current.Origin.Claimed();
                     dispatcher.Admit(inFlight);
-                    await _bodies!.Receive().ConfigureAwait(false);
+                    await _bodies.Receive().ConfigureAwait(false);
                     await (_current.Running = Start()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                     _current.Running = _call!.Admission.Leave(_current.Running);
                     _current.Error = _current.Running.Exception?.InnerException as ApiException;
@@ -47,15 +53,13 @@ internal sealed partial class ApiDispatcher
                 catch (Exception ex)
 #pragma warning restore CA1031
                 {
-                    _current.Error = ex as ApiException
-                        ?? dispatcher.Unexpected(ex, _current.Operation, _current.Origin.RequestId);
+                    _current.Error = ex as ApiException ?? dispatcher.Unexpected(ex, _current);
                     CompleteResponse();
                 }
                 finally
                 {
                     Interlocked.Decrement(ref dispatcher._inFlight);
-                    _current.Telemetry.Attribute(
-                        _current.Origin, _current.Operation, _bodies!.Request, _current.Request, _current.Error);
+                    _current.Attribute(_bodies.Request);
                     _current.Json?.Dispose();
                 }
 
@@ -70,24 +74,13 @@ internal sealed partial class ApiDispatcher
             }
         }
 
-        private void Begin()
-        {
-            var target = http.Request.Headers["X-Amz-Target"].ToString();
-            var operation = ApiOperations.Find(target) ?? (grant is null ? null : ConsoleOperations.Find(target));
-            var requestId = $"{dispatcher._requestIdPrefix}{Interlocked.Increment(ref dispatcher._requests):X16}";
-            _current = new(target, operation, new(service, http, operation)) { Origin = new(http, requestId) };
-            _bodies ??= new CallBodies(http, service.Admission, service.Time, MaxBodyBytes);
-            if (_response is null) _response = new ResponseBody();
-            else _response.Json.WriteStartObject();
-        }
-
         private Task Start()
         {
             var keys = _current.Signature is not { } signature ? null
                 : dispatcher._authenticator.Verify(signature, http.Request, _bodies!.Request.Span);
             _current.Origin = _current.Origin.Accepted(grant, keys);
             http.Features.Get<ConnectionLimiter.ConnectionSlot>()?.MarkActive();
-            var operation = _current.Operation ?? throw ApiOperation.Unknown(_current.Target);
+            var operation = _current.Operation ?? throw ApiOperation.Unknown(Target);
             var authorization = grant is not null ? new Authorization(grant, operation)
                 : keys is not null ? new Authorization(keys, operation) : null;
             var json = (_current.Json = RequestJson.Parse(_bodies!.Decode())).RootElement;
@@ -119,7 +112,7 @@ internal sealed partial class ApiDispatcher
             response.ContentLength = bytes.Length;
             response.Headers["x-amzn-RequestId"] = _current.Origin.RequestId;
             response.Headers["x-amz-crc32"] = Crc32.HashToUInt32(bytes.Span).ToString(CultureInfo.InvariantCulture);
-            _current.Telemetry.End(_current.Origin.RequestId, _current.Request?.OnlyTable ?? "", error);
+            _current.End();
             return _bodies!.Send(bytes, isToRegion: _current.Operation?.IsBetweenRegions() == true);
         }
 
@@ -135,17 +128,6 @@ internal sealed partial class ApiDispatcher
             if (isReusable) return;
             _response.Dispose();
             (_bodies, _response, _call) = (null, null, null);
-        }
-
-        private record struct CallState(string Target, ApiOperation? Operation, CallTelemetry Telemetry)
-        {
-            public CallOrigin Origin;
-            public RequestSignature? Signature;
-            public JsonDocument? Json;
-            public RequestReader? Request;
-            public Task? Running;
-            public ApiException? Error;
-            public ReadOnlyMemory<byte> Response;
         }
     }
 }

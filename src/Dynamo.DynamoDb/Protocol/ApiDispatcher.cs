@@ -22,16 +22,15 @@ internal sealed partial class ApiDispatcher(DynamoDbService service, HttpOptions
     private string StoppingMessage => $"{service.Node.Self} is stopping; other nodes take requests.";
 
     /// <summary>Serves a connection's current request.</summary>
-    public Task Process(Connection connection) =>
-        service.Node.RunCall(connection.Route, IsShort(connection.Http.Request));
+    public Task Process(Connection connection) => service.Node.RunCall(connection.Route, IsShort(connection));
 
     /// <summary>Creates the state of a connection, whose requests share a context.</summary>
     /// <remarks>With a grant, the HTTP port has checked the token and origin, and no signature is needed.</remarks>
     public Connection Connect(HttpContext http, Grant? grant = null) => new(this, service, http, grant);
 
-    private static bool IsShort(HttpRequest request) =>
-        request is { Method: "POST", ContentLength: <= MaxShortBodyBytes, Headers.ContentEncoding.Count: 0 }
-        && IsOnOneItem(ApiOperations.Find(request.Headers["X-Amz-Target"].ToString()));
+    private static bool IsShort(Connection connection) => connection.Http.Request
+        is { Method: "POST", ContentLength: <= MaxShortBodyBytes, Headers.ContentEncoding.Count: 0 }
+        && IsOnOneItem(ApiOperations.Find(connection.Target));
 
     private static bool IsOnOneItem(ApiOperation? operation) =>
         operation?.Name is "GetItem" or "PutItem" or "UpdateItem" or "DeleteItem";
@@ -104,8 +103,9 @@ internal sealed partial class ApiDispatcher(DynamoDbService service, HttpOptions
         lock (_isolation) return _isolation.Check(view, service.Time.GetElapsedTime(_startedAt));
     }
 
-    private ApiException Unexpected(Exception ex, ApiOperation? operation, string requestId)
+    private ApiException Unexpected(Exception ex, CallState call)
     {
+        var (requestId, operation) = (call.Origin.RequestId, call.Operation);
         options.Log.LogError(ex, "DynamoDB request {RequestId} ({Operation}) failed.", requestId, operation?.Name);
         return ApiException.Internal($"Internal error; see request {requestId} in the log of {service.Node.Self}.");
     }

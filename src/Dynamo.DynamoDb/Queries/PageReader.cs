@@ -44,12 +44,7 @@ internal sealed class PageReader(
         if (!selection.IsCount) response.WriteEndArray();
         response.WriteNumber("Count", _matched);
         response.WriteNumber("ScannedCount", _budget.Evaluated);
-        if (last is not null)
-        {
-            response.WritePropertyName("LastEvaluatedKey");
-            target.PositionOf(last).Write(response);
-        }
-
+        if (last is not null) response.WriteItem("LastEvaluatedKey", target.PositionOf(last));
         _budget.Charge();
         request.Capacity.WriteTo(response);
     }

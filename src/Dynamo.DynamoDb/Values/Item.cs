@@ -59,11 +59,11 @@ internal sealed class Item : IEquatable<Item>
 
     /// <summary>Reads and validates a JSON map of attributes. The caller checks its exact size.</summary>
     /// <exception cref="ApiException">A name or value is invalid, or the item is clearly too large.</exception>
-    public static Item Read(JsonElement json) => new(ValueReader.ForItem().ReadItem(json));
+    public static Item Read(JsonElement json) => new(ValueReader.ReadItem(json));
 
     /// <summary>Works like <see cref="Read"/>, and leaves room for <see cref="WithPrefix"/>.</summary>
     public static Item ReadToStore(JsonElement json) =>
-        new(ValueReader.ForItem().ReadItem(json, Headroom)) { _hasHeadroom = true };
+        new(ValueReader.ReadItem(json, Headroom)) { _hasHeadroom = true };
 
     /// <summary>Wraps stored bytes without copying or checking them.</summary>
     /// <remarks>If their structure is corrupt, other members throw <see cref="InvalidDataException"/>.</remarks>

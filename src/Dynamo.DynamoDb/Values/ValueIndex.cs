@@ -10,10 +10,7 @@ namespace Dynamo.DynamoDb;
 /// </remarks>
 internal sealed class ValueIndex
 {
-    /// <summary>The number of lookups that read a value from its start before its offsets are remembered.</summary>
-    public const int MaxScans = 16;
-
-    private const int MaxScannedBytes = 128;
+    public const int MaxScans = 16, MaxScannedBytes = 128;
 
     // The keys are compared by their location in memory, not by their contents.
     private ConcurrentDictionary<ReadOnlyMemory<byte>, Layout>? _layouts;

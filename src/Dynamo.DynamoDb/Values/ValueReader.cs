@@ -36,14 +36,6 @@ internal sealed class ValueReader(int maxSize, string tooLargeMessage, string pa
     /// <summary>Creates the reader for all values of a request parameter that holds operands.</summary>
     public static ValueReader ForOperands(string parameter) => new(MaxOperandBytes, " exceeds max size", parameter);
 
-    /// <summary>Returns the calling thread's reader, for one item that is read at once.</summary>
-    public static ValueReader ForItem()
-    {
-        var reader = t_ofItems ??= new(Item.MaxSize, Item.TooLargeMessage);
-        (reader._remaining, reader._scratchUsed) = (Item.MaxSize, 0);
-        return reader;
-    }
-
     /// <summary>Reads the value of a top-level attribute or an operand.</summary>
     public AttributeValue Read(JsonElement json)
     {
@@ -53,7 +45,12 @@ internal sealed class ValueReader(int maxSize, string tooLargeMessage, string pa
     }
 
     /// <summary>Reads the attributes of an item as a map, whose array begins with some unused bytes.</summary>
-    public AttributeValue ReadItem(JsonElement json, int headroom = 0) => ReadMap(json, level: 0, headroom);
+    public static AttributeValue ReadItem(JsonElement json, int headroom = 0)
+    {
+        var reader = t_ofItems ??= new(Item.MaxSize, Item.TooLargeMessage);
+        (reader._remaining, reader._scratchUsed) = (Item.MaxSize, 0);
+        return reader.ReadMap(json, level: 0, headroom);
+    }
 
     private AttributeValue ReadValue(JsonElement json, int level)
     {
