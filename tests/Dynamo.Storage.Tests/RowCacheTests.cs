@@ -140,8 +140,16 @@ public sealed class RowCacheTests
             else if (act < 45)
             {
                 reads++;
-                var (peeked, copied) = (cache.Peek(where), step % 2 == 0 ? cache.CopyTo(where, new WireWriter()) : null);
-                var found = copied ?? cache.Read(where);
+                var (peeked, copy) = (cache.Peek(where), new WireWriter());
+                if (step % 2 == 0 && cache.CopyTo(where, copy) is { } columns)
+                {
+                    hits++;
+                    Assert.Equal((model[where].Generation, model[where].Floor), columns);
+                    Assert.Equal(model[where].ToArray(), copy.ToArray());
+                    continue;
+                }
+
+                var found = cache.Read(where);
                 Assert.Equal(peeked is null, found is null);
                 if (found is not { } read) continue;
                 hits++;

@@ -40,8 +40,8 @@ internal sealed class ConsensusNode
 
     public INodeStore Store { get; }
 
-    /// <summary>The store's row cache, which may be empty.</summary>
-    public CachedRows CachedRows => field ??= new CachedRows(Store as IRowCache);
+    /// <summary>The bytes of the latest <see cref="CachedRow"/>, and a buffer to encode its outline.</summary>
+    public (WireWriter Row, WireWriter Outline) Buffers { get; } = (new(), new());
 
     public NodeSettings Settings { get; }
 

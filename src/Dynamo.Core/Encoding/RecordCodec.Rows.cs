@@ -65,11 +65,7 @@ public static partial class RecordCodec
     {
         var nodes = default(NodeTable);
         for (var left = from.Count(MaxRanges); left > 0 && !from.Failed; left--)
-        {
-            var replica = new ReplicaId(nodes.Read(ref from), from.Fixed64());
-            var first = from.Number();
-            ranges.Add(new DotRange(replica, first, unchecked(first + from.Number())));
-        }
+            ranges.Add(ReadRange(ref from, ref nodes));
     }
 
     /// <summary>Skips the siblings that follow a clock, and returns the number that are not tombstones.</summary>

@@ -317,6 +317,12 @@ public static partial class RecordCodec
         }
     }
 
+    private static DotRange ReadRange(ref WireReader from, scoped ref NodeTable nodes)
+    {
+        var (replica, first) = (new ReplicaId(nodes.Read(ref from), from.Fixed64()), from.Number());
+        return new DotRange(replica, first, unchecked(first + from.Number()));
+    }
+
     // The result is in the buffer if it fits.
     private static ReadOnlySpan<DotRange> ReadSortedRanges(
         scoped ref WireReader from, scoped ref NodeTable nodes, ref RangeBuffer buffer)
@@ -324,13 +330,7 @@ public static partial class RecordCodec
         var count = from.Count(MaxRanges);
         if (!from.HasRoomFor(count, MinRangeBytes)) return [];
         Span<DotRange> ranges = count <= RangeBuffer.Length ? buffer[..count] : new DotRange[count];
-        for (var i = 0; i < count; i++)
-        {
-            var replica = new ReplicaId(nodes.Read(ref from), from.Fixed64());
-            var first = from.Number();
-            ranges[i] = new DotRange(replica, first, unchecked(first + from.Number()));
-        }
-
+        for (var i = 0; i < count; i++) ranges[i] = ReadRange(ref from, ref nodes);
         if (!from.Failed && !VersionVector.AreSorted(ranges))
             from.Fail("A version vector's ranges are out of order or overlap.");
         return from.Failed ? [] : ranges;

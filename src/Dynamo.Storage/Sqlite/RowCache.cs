@@ -67,8 +67,8 @@ internal sealed class RowCache
     public PackedRow? Read(RecordRow id, bool mayOmitValue = false) =>
         ShardOf(id, out var hash).Read(hash, id, mayOmitValue);
 
-    /// <summary>Appends a row's body to a buffer, or returns null. A miss is counted by the read after it.</summary>
-    public PackedRow? CopyTo(RecordRow id, WireWriter to) => ShardOf(id, out var hash).CopyTo(hash, id, to);
+    /// <summary>Implements <see cref="IRowCache.TryCopy"/>. A miss is counted by the read after it.</summary>
+    public (ulong, ulong)? CopyTo(RecordRow id, WireWriter to) => ShardOf(id, out var hash).CopyTo(hash, id, to);
 
     /// <summary>Returns the summary of a row, or null if it is not cached.</summary>
     public RowSummary? Peek(RecordRow id) => ShardOf(id, out var hash).Peek(hash, id);
@@ -123,15 +123,26 @@ internal sealed class RowCache
         {
             lock (_lock)
             {
-                if (Use(hash, id) is >= 0 and var offset) return _young.Read(offset, mayOmitValue ? _scratch : null);
-                _misses++;
-                return null;
+                if (Use(hash, id) is not { } row)
+                {
+                    _misses++;
+                    return null;
+                }
+
+                var outline = mayOmitValue && row.Body.Length > LargeBodies.MaxInlineBytes
+                    ? RecordCodec.OutlineOfConsistent(row.Body, _scratch) : null;
+                return row with { Owned = outline ?? row.ToArray(), Borrowed = null, IsOutline = outline is not null };
             }
         }
 
-        public PackedRow? CopyTo(uint hash, RecordRow id, WireWriter to)
+        public (ulong, ulong)? CopyTo(uint hash, RecordRow id, WireWriter to)
         {
-            lock (_lock) return Use(hash, id) is >= 0 and var offset ? _young.CopyTo(offset, to) : null;
+            lock (_lock)
+            {
+                if (Use(hash, id) is not { } row) return null;
+                to.Raw(row.Body);
+                return (row.Generation, row.Floor);
+            }
         }
 
         public RowSummary? Peek(uint hash, RecordRow id)
@@ -176,22 +187,24 @@ internal sealed class RowCache
             }
         }
 
-        // Counts a hit, and returns the row's offset in the young slab, or -1 if it is absent.
-        private int Use(uint hash, RecordRow id)
+        // Counts a hit, and borrows the row from the young slab, which is valid only under the lock.
+        private PackedRow? Use(uint hash, RecordRow id)
         {
             var offset = _young.Find(hash, id);
             if (offset < 0 && _old.Find(hash, id) is >= 0 and var oldOffset)
             {
                 // Making room can clear the old slab, so the row cannot move directly.
                 _scratch.Clear();
-                var row = _old.CopyTo(oldOffset, _scratch);
+                var row = _old.Read(oldOffset);
+                _scratch.Raw(row.Body);
                 _old.Remove(hash, id);
-                Put(hash, id, row);
+                Put(hash, id, row with { Borrowed = _scratch.WrittenMemory });
                 offset = _young.Find(hash, id);
             }
 
-            if (offset >= 0) _hits++;
-            return offset;
+            if (offset < 0) return null;
+            _hits++;
+            return _young.Read(offset);
         }
 
         // The caller has ensured that the old slab has no row with this key.

@@ -51,25 +51,11 @@ internal sealed class RowSlab(int capacity)
         return -1;
     }
 
-    /// <summary>Returns a copy of a row. With a scratch buffer, it may omit the value of a consistent row.</summary>
-    public PackedRow Read(int offset, WireWriter? scratch = null)
+    /// <summary>Returns a row that borrows its body from the slab, until the next change.</summary>
+    public PackedRow Read(int offset)
     {
         ref readonly var header = ref HeaderAt(offset);
-        var body = BytesAt(BodyOffset(offset), header.BodyBytes);
-        var outline = scratch is not null && body.Length > LargeBodies.MaxInlineBytes
-            ? RecordCodec.OutlineOfConsistent(body, scratch) : null;
-        return new PackedRow(outline ?? Copy.Of(body), header.Generation, header.Floor, (RowKind)header.Kind)
-        {
-            IsOutline = outline is not null,
-        };
-    }
-
-    /// <summary>Appends a row's body to a buffer, from which the result borrows it.</summary>
-    public PackedRow CopyTo(int offset, WireWriter to)
-    {
-        ref readonly var header = ref HeaderAt(offset);
-        to.Raw(BytesAt(BodyOffset(offset), header.BodyBytes));
-        var body = to.WrittenMemory[^header.BodyBytes..];
+        var body = _pages[offset >> PageBits].AsMemory(BodyOffset(offset) - (offset & -PageBytes), header.BodyBytes);
         return new PackedRow(null, header.Generation, header.Floor, (RowKind)header.Kind) { Borrowed = body };
     }
 

@@ -201,7 +201,7 @@ internal readonly record struct PackedRow(byte[]? Owned, ulong Generation, ulong
     public StoredRecord Stored() => new(RecordCodec.OfBytes(ToArray()), Generation, Floor);
 
     /// <summary>Returns the record's bytes, or a copy if they are borrowed.</summary>
-    public byte[] ToArray() => Owned ?? Borrowed.ToArray();
+    public byte[] ToArray() => Owned ?? Copy.Of(Borrowed.Span);
 }
 
 /// <summary>CRC-32C over the parts of a row. It includes the key, so a misplaced row fails the check.</summary>

@@ -174,8 +174,7 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner, IRowCach
 
     (ulong, ulong)? IRowCache.TryCopy(PartitionId partition, Key key, WireWriter to) =>
         new RecordRow(partition, key) is var row && _overlay.Records.Newest(row) is null
-        && Volatile.Read(ref _disposed) == 0 && _cache.CopyTo(row, to) is { } cached
-            ? (cached.Generation, cached.Floor) : null;
+        && Volatile.Read(ref _disposed) == 0 ? _cache.CopyTo(row, to) : null;
 
     // A record larger than longerThan bytes may be returned as version metadata only; null always reads the values.
     private StoreRead Read(PartitionId partition, Key key, int? longerThan)

@@ -5,7 +5,7 @@ using static Dynamo.Core.Tests.ConsistentCluster;
 
 namespace Dynamo.Core.Tests;
 
-/// <summary>Voters copy only a part of a cached row, decode clocks on demand, and reuse their quorum reads.</summary>
+/// <summary>Voters copy only a part of a cached row, decode clocks on demand, and reuse their tasks.</summary>
 public sealed class PartialReadTests
 {
     private static readonly Key Alice = ConsistentCluster.Key;
@@ -84,6 +84,20 @@ public sealed class PartialReadTests
         _c.Cluster.Wire = static (_, _, _) => true;
         _c.Run(5);
         Assert.Equal(["first"], VirtualCluster.Texts(Assert.Single(outcomes)));
+    }
+
+    [Fact]
+    public void A_late_vote_does_not_count_for_the_next_write()
+    {
+        var votes = _c.Capture(() => _c.Put(_a, "second")).OfType<PaxosReply>().ToList();
+        _c.Cluster.Wire = static (_, _, _) => false;
+
+        var outcomes = _c.Cluster.Begin(_a, Write("third"));
+        _c.Run(0.01);
+        foreach (var voter in _c.Owners) _c.Cluster.DeliverNow(voter, _a, votes[^1]);
+        _c.Run(0.01);
+
+        Assert.Empty(outcomes);
     }
 
     [Theory]

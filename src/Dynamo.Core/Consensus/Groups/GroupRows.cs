@@ -46,9 +46,15 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
     public ConsistentRow? Read(Key key, out bool isQueued, bool mayOmitValue = false) =>
         Read(key, mayOmitValue, out isQueued, out _);
 
-    /// <summary>Attempts to borrow a durable row from the store's cache. Otherwise the caller must read it.</summary>
-    public bool TryPeek(Key key, out CachedRow row) =>
-        node.CachedRows.TryRead(Partition, key, out row) && !group.HasUnhandledDiscards;
+    /// <summary>Attempts to borrow a cached row with a durable record. Otherwise the caller must read it.</summary>
+    public bool TryPeek(Key key, out CachedRow row)
+    {
+        var buffer = node.Buffers.Row;
+        buffer.Clear();
+        var (promised, accepted) = (node.Store as IRowCache)?.TryCopy(Partition, key, buffer) ?? default;
+        row = new CachedRow(new(new((long)promised), new((long)accepted), Record.Empty), buffer.Written);
+        return accepted != 0 && RecordCodec.OnlyDotOf(row.Bytes) is { Generation: 0 } && !group.HasUnhandledDiscards;
+    }
 
     /// <summary>Checks a row that another state machine has reported as corrupt.</summary>
     public void Verify(Key key)

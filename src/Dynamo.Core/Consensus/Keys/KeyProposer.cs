@@ -53,6 +53,13 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     private bool IsBlindWrite => _queue is
         [{ Attempts: null, Operation: { IsWrite: true, Condition: WriteCondition.None, Capture: null } }];
 
+    /// <summary>Takes on another key after finishing. Late responses have request ids that are forgotten.</summary>
+    public void Reuse(Key next)
+    {
+        key = next;
+        Scope = Node.Scope;
+    }
+
     public void Enqueue(PendingOperation pending)
     {
         _queue.Add(pending);
@@ -233,10 +240,11 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         if (!(hasRecord || IsBlindWrite) || !group.Rows.TryPeek(key, out var cached)) return ReadWholeRow();
 
         // A ballot has one value, so the record that was read before the request is still the row's.
-        if (hasRecord && cached.Ballots.Accepted == _latest.Accepted) return cached.With(_latest.Record);
-        var outline = IsBlindWrite ? cached.Outline() : null;
+        var row = cached.Ballots;
+        if (hasRecord && row.Accepted == _latest.Accepted) return row with { Record = _latest.Record };
+        var outline = IsBlindWrite ? RecordCodec.OutlineOfConsistent(cached.Bytes, Node.Buffers.Outline) : null;
         _lacksValue = outline is not null;
-        return outline ?? cached.With(cached.Bytes);
+        return outline is null ? cached.With(cached.Bytes) : row with { Record = Record.OfBytes(outline) };
     }
 
     private ConsistentRow? ReadWholeRow()
@@ -376,6 +384,14 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     private void Finish()
     {
         Stop();
+        _phase = Phase.Idle;
+        _defersUntil = null;
+        _highestSeen = default;
+        _latest = default;
+        _proposed = Record.Empty;
+        _fresh = null;
+        _failures = _timeouts = 0;
+        _isLarge = _wasRejected = false;
         group.Proposer.OnIdle(key);
     }
 }

@@ -15,7 +15,7 @@ internal sealed class PendingOperation(NodeId caller, ConsistentCall? call, Inst
     public bool IsBackground => call is null;
 
     /// <summary>The versions that were sent in accepts for this write, any one of which may still be chosen.</summary>
-    public List<Sibling>? Attempts { get; set; }
+    public Sibling[]? Attempts { get; set; }
 
     /// <summary>The response to send if the accept in flight succeeds, or null if that leaves it queued.</summary>
     public (CallStatus Status, Record Record)? Result { get; set; }

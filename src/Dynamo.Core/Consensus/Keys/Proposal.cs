@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Runtime.InteropServices;
 
 namespace Dynamo.Core;
 
@@ -42,7 +41,7 @@ internal static class Proposal
             written = new Sibling(dot, timestamp, operation.Value) { ExpiresAt = expiresAt };
 
             // The attempt is recorded before it is sent: from here on, the write cannot be reported as rejected.
-            if (operation.IsWrite) (changer.Attempts ??= new(1)).Add(written);
+            if (operation.IsWrite) changer.Attempts = [.. changer.Attempts.AsSpan(), written];
             if (operation.Capture is { } capture) changes = changes.Add(capture, current?.Value, written);
             record = operation.Kind == OperationKind.Lock
                 ? record.WithIntent(Place(operation.Intent!, ballot, written))
@@ -143,7 +142,7 @@ internal static class Proposal
     private static (PendingOperation? Writer, Sibling? Written) FindAdopted(List<PendingOperation> queue, long version)
     {
         foreach (var pending in queue)
-            foreach (var attempt in CollectionsMarshal.AsSpan(pending.Attempts))
+            foreach (var attempt in pending.Attempts.AsSpan())
                 if (attempt.Dot.Counter == (ulong)version) return (pending, attempt);
         return default;
     }

@@ -6,6 +6,7 @@ internal sealed class Proposer(ConsensusNode node, ConsensusGroup group)
     private const int MaxQueuedPerKey = 1024;
 
     private readonly Dictionary<Key, KeyProposer> _busyKeys = [];
+    private KeyProposer? _spare;
     private TimeSpan _phaseTime;
     private bool _isSlow;
 
@@ -92,7 +93,7 @@ internal sealed class Proposer(ConsensusNode node, ConsensusGroup group)
         if (!group.IsVoting || node.Quarantine.Contains(key)) pending.Respond(node, CallStatus.NotVoter);
         else if (node.View.Clock.IsWrong) pending.Respond(node, node.ClockRejection);
         else if (proposer is { QueueLength: >= MaxQueuedPerKey }) pending.Respond(node, CallStatus.Busy);
-        else Queue(proposer ?? (_busyKeys[key] = new KeyProposer(node, group, key)), pending);
+        else Queue(proposer ?? ProposerFor(key), pending);
     }
 
     /// <summary>Ends the rounds in flight, because this node has stopped voting in their epoch.</summary>
@@ -105,7 +106,15 @@ internal sealed class Proposer(ConsensusNode node, ConsensusGroup group)
         foreach (var proposer in _busyKeys.Values.ToArray()) proposer.Interrupt(staysVoter);
     }
 
-    public void OnIdle(Key key) => _busyKeys.Remove(key);
+    public void OnIdle(Key key) => _busyKeys.Remove(key, out _spare);
+
+    private KeyProposer ProposerFor(Key key)
+    {
+        var proposer = _busyKeys[key] = _spare ?? new KeyProposer(node, group, key);
+        _spare = null;
+        proposer.Reuse(key);
+        return proposer;
+    }
 
     // A coordinator sends an idempotent operation to the next voter after one replica timeout. If a round takes about
     // that long, every voter would become a proposer of the key, and they would preempt one another forever.
