@@ -57,7 +57,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     public void Reuse(Key next)
     {
         key = next;
-        Scope = Node.Scope;
+        Renew();
     }
 
     public void Enqueue(PendingOperation pending)

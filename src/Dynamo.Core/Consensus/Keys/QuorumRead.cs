@@ -37,7 +37,7 @@ internal sealed class QuorumRead(ConsensusNode node) : ConsensusTask(node)
     public static void Start(ConsensusNode node, ConsensusGroup group, Key key, PendingOperation pending)
     {
         var read = node.SpareReads.TryPop(out var spare) ? spare : new QuorumRead(node);
-        read.Scope = node.Scope;
+        read.Renew();
         read._group = group;
         read._key = key;
         read._pending = pending;
