@@ -127,9 +127,9 @@ public sealed class MemtableTests : IDisposable
         var (table, random) = (new LoggedRowTable(entries), new Random(1));
         RecordRow[] ids =
             [.. Enumerable.Range(0, 20_000).Select(static i => new RecordRow(P0, Key.Of("b", $"{i:00000}")))];
-        foreach (var id in ids) table.Put(id, RandomRow(random), default, out _);
+        foreach (var id in ids) table.Put(id, RandomRow(random), default, new TermBuffer());
         foreach (var (index, id) in ids.Index())
-            if (index % 100 != 0) table.Remove(id, out _);
+            if (index % 100 != 0) table.Remove(id, new TermBuffer());
 
         Assert.Equal(200, table.From(P0, null).Count());
         Assert.InRange(entries.From(default).Last().Page + 1, 1, 4);

@@ -8,7 +8,7 @@ internal sealed class TermBuffer
     private readonly Comparison<Entry> _latestExpiryFirst;
 
     public TermBuffer() =>
-        _latestExpiryFirst = (x, y) => Compare(x, y) is var order and not 0 ? order : y.Ends.CompareTo(x.Ends);
+        _latestExpiryFirst = (x, y) => Compare(x, this, y) is var order and not 0 ? order : y.Ends.CompareTo(x.Ends);
 
     public int Count => _entries.Count;
 
@@ -39,9 +39,12 @@ internal sealed class TermBuffer
         _entries.Sort(_latestExpiryFirst);
         var kept = 1;
         for (var next = 1; next < Count; next++)
-            if (Compare(_entries[kept - 1], _entries[next]) != 0) _entries[kept++] = _entries[next];
+            if (Compare(kept - 1, this, next) != 0) _entries[kept++] = _entries[next];
         _entries.RemoveRange(kept, Count - kept);
     }
+
+    /// <summary>Compares a term with one of another buffer, as <see cref="IndexedTerm.Compare"/> does.</summary>
+    public int Compare(int index, TermBuffer other, int at) => Compare(_entries[index], other, other._entries[at]);
 
     public IndexedTerm[] ToArray()
     {
@@ -53,7 +56,8 @@ internal sealed class TermBuffer
 
     private ReadOnlySpan<byte> BytesOf(Entry entry) => _bytes.Written.Slice(entry.Start, entry.Length);
 
-    private int Compare(Entry x, Entry y) => IndexedTerm.CompareParts(x.Field, BytesOf(x), y.Field, BytesOf(y));
+    private int Compare(Entry x, TermBuffer other, Entry y) =>
+        IndexedTerm.CompareParts(x.Field, BytesOf(x), y.Field, other.BytesOf(y));
 
     private readonly record struct Entry(string Field, int Start, int Length, long Ends);
 }

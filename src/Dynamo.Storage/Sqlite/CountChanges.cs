@@ -6,13 +6,11 @@ namespace Dynamo.Storage;
 /// <summary>The change in the record count, the tombstone count and the partition sizes that a commit causes.</summary>
 internal sealed class CountChanges
 {
-    private readonly Dictionary<PartitionId, PartitionSize> _sizes = [];
-
     public long Records { get; private set; }
 
     public long Tombstones { get; private set; }
 
-    public IReadOnlyCollection<KeyValuePair<PartitionId, PartitionSize>> Sizes => _sizes;
+    public Dictionary<PartitionId, PartitionSize> Sizes { get; } = [];
 
     /// <summary>Counts a row that is replaced. Null stands for no row.</summary>
     public void Replace(RecordRow row, RowSize? before, RowSize? after)
@@ -27,13 +25,13 @@ internal sealed class CountChanges
     {
         Records += sign;
         if (isDeleted) Tombstones += sign;
-        CollectionsMarshal.GetValueRefOrAddDefault(_sizes, partition, out _) += new PartitionSize(sign, sign * bytes);
+        CollectionsMarshal.GetValueRefOrAddDefault(Sizes, partition, out _) += new PartitionSize(sign, sign * bytes);
     }
 
     public void Clear()
     {
         (Records, Tombstones) = (0, 0);
-        _sizes.Clear();
+        Sizes.Clear();
     }
 }
 

@@ -38,7 +38,7 @@ internal sealed class PartitionSizes
         return sizes;
     }
 
-    public void Add(IReadOnlyCollection<KeyValuePair<PartitionId, PartitionSize>> changes)
+    public void Add(Dictionary<PartitionId, PartitionSize> changes)
     {
         lock (_lock)
         {

@@ -16,14 +16,6 @@ internal static class ChangeCapture
     public static bool IsHalfFull(this ImmutableArray<CapturedChange> pending) =>
         pending.Reaches(MaxPending / 2, MaxPendingBytes / 2);
 
-    /// <summary>Returns the size of the changes' images.</summary>
-    public static long TotalBytes(this ImmutableArray<CapturedChange> changes)
-    {
-        var bytes = 0L;
-        foreach (var change in changes) bytes += change.Bytes;
-        return bytes;
-    }
-
     /// <summary>Returns whether a change of a log up to a version is pending, in the record or a spill row.</summary>
     public static bool HasUpTo(this ImmutableArray<CapturedChange> pending, LogId log, long version)
     {

@@ -100,10 +100,4 @@ internal sealed record LogHead(
         var condition = Version == 0 ? WriteCondition.Absent : WriteCondition.Unchanged;
         return new ConsistentOperation(OperationKind.Swap, condition, Version, new Value { Body = to.WrittenMemory });
     }
-
-    /// <summary>Returns the head in the result of this head's <see cref="Swap"/>, which may have failed.</summary>
-    public LogHead After(ConsistentOperation swap, LogShard shard, Record result) =>
-        result.Siblings is [{ Value: { } value }] && value.Body.Span.SequenceEqual(swap.Value!.Body.Span)
-            ? this with { Version = ConsistentRow.VersionOf(result) }
-            : Of(shard, result);
 }

@@ -36,7 +36,8 @@ internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
     {
         if (proposed is not { Changes: [var first, ..] changes, Intent: null } || !latest.Changes.IsEmpty
             || Node.View.FormatLevel < FreshChanges.Level
-            || Math.Max(proposed.BodyBytes, changes.TotalBytes()) > FreshChanges.MaxBytes) return null;
+            || Math.Max(proposed.BodyBytes, changes.Sum(static change => change.Bytes)) > FreshChanges.MaxBytes)
+            return null;
         foreach (var change in changes)
             if (change.Log != first.Log) return null;
         return new FreshChanges(proposed, _knownEnds.GetValueOrDefault(LogShard.Of(key, first.Log)));

@@ -102,12 +102,9 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
         {
             if (key.Changes.Fresh is { } fresh && publisher.Recent.Excludes(key.Key, fresh))
                 OnChanges(key, fresh.Chosen.Changes);
-            else ReadKey(key);
+            else CallAt(key.From, key.Key, ConsistentOperation.Read, read => OnRead(key, read));
         }
     }
-
-    private void ReadKey(Announced key) =>
-        CallAt(key.From, key.Key, ConsistentOperation.Read, read => OnRead(key, read));
 
     // A key that cannot be read is left to its voters, which announce it again.
     private void OnRead(Announced key, CallResult read)
@@ -174,7 +171,7 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
         var (entries, bytes) = (new List<(long Time, LogEntry Entry)>(_read.Count), 0L);
         foreach (var (key, changes) in _read)
         {
-            var size = changes.TotalBytes();
+            var size = changes.Sum(static change => change.Bytes);
             if (entries.Count > 0
                 && (entries.Count + changes.Length > LogPage.MaxEntries || bytes + size > LogPage.MaxBytes))
                 continue;
@@ -214,11 +211,10 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
             End = new LogOffset(_head.End.Page + 1, _head.End.Bytes + stored.Length),
             Uncleared = [.. uncleared.Select(static entry => (entry.Key, entry.Value))],
         };
-        var swap = next.Swap();
-        CallToCleanUp(Shard.HeadKey(), swap, swapped =>
+        CallToCleanUp(Shard.HeadKey(), next.Swap(), swapped =>
         {
             if (swapped.Failure is not null) Fail();
-            else OnHeadSwapped(next.After(swap, Shard, swapped.Record), page);
+            else OnHeadSwapped(LogHead.Of(Shard, swapped.Record), page);
         });
     }
 
@@ -299,11 +295,7 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
     // The announcer has proposed the key's last round, so it needs no prepare.
     private void Clear(Key key, long version, NodeId announcer)
     {
-        if (publisher.TryStartClear(key, version)) SendClear(key, version, announcer);
-    }
-
-    private void SendClear(Key key, long version, NodeId announcer)
-    {
+        if (!publisher.TryStartClear(key, version)) return;
         var clear = new ConsistentOperation(OperationKind.Clear, Version: version) { Capture = new Capture(Shard.Log) };
         CallAt(announcer, key, clear, result =>
         {

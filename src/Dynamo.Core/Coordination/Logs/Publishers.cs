@@ -66,7 +66,10 @@ internal sealed class Publishers(CoordinatingNode node)
     /// <summary>Starts a shard's next page if it has work and no page is in flight.</summary>
     public void Resume(ShardPublisher publisher)
     {
-        if (publisher is { Current: null, HasWork: true }) StartPage(publisher);
+        if (publisher is not { Current: null, HasWork: true }) return;
+        _due.Enqueue(origin => publisher is { Current: null, HasWork: true }
+            ? publisher.Current = new InFlightPublish(node, origin, publisher)
+            : null);
     }
 
     /// <summary>Drains a log whose reader has reached the end, unless that was done recently.</summary>
@@ -103,11 +106,6 @@ internal sealed class Publishers(CoordinatingNode node)
         _spilling.Clear();
         _due.Clear();
     }
-
-    private void StartPage(ShardPublisher publisher) =>
-        _due.Enqueue(origin => publisher is { Current: null, HasWork: true }
-            ? publisher.Current = new InFlightPublish(node, origin, publisher)
-            : null);
 
     private void Spill(SpillRow row)
     {

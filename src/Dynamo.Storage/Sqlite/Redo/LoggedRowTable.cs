@@ -11,7 +11,6 @@ internal sealed class LoggedRowTable(PackedList? entries = null)
     private static readonly int HeaderBytes = Unsafe.SizeOf<Header>();
 
     private readonly PackedList _entries = entries ?? new PackedList();
-    private readonly WireWriter _removedTerms = new();
 
     // Each file holds one segment at a time, so the file's number identifies an entry's segment.
     private readonly RedoSegment?[] _segments = new RedoSegment?[RedoFile.Count];
@@ -26,15 +25,14 @@ internal sealed class LoggedRowTable(PackedList? entries = null)
         return TermsOf(_entries[at]);
     }
 
-    /// <summary>Adds or replaces a row's entry. Returns the entry that it replaces, or null.</summary>
-    /// <remarks>The terms of that entry are valid until the next change.</remarks>
-    public LoggedRow? Put(RecordRow id, LoggedRow row, LoggedTerms terms, out LoggedTerms replacedTerms)
+    /// <summary>Adds or replaces a row's entry. Returns the replaced one or null, and decodes its terms.</summary>
+    public LoggedRow? Put(RecordRow id, LoggedRow row, LoggedTerms terms, TermBuffer replacedTerms)
     {
         var key = id.Key;
         var length = HeaderBytes + key.BucketUtf8.Length + key.Name.Length + terms.Bytes.Length;
         var isFound = Seek(id.Partition, key, out var at);
-        LoggedRow? replaced = isFound ? RowOf(_entries[at]) : null;
-        replacedTerms = isFound ? CopyTermsOf(_entries[at]) : default;
+        replacedTerms.Clear();
+        var replaced = isFound ? Decode(_entries[at], replacedTerms) : null;
         if (isFound && _entries[at].Length != length)
         {
             _entries.RemoveAt(at);
@@ -53,14 +51,11 @@ internal sealed class LoggedRowTable(PackedList? entries = null)
         return replaced;
     }
 
-    /// <summary>Removes and returns a row's entry, or returns null if it has none.</summary>
-    /// <remarks>Its terms are valid until the next change.</remarks>
-    public LoggedRow? Remove(RecordRow id, out LoggedTerms terms)
+    /// <summary>Removes and returns a row's entry and decodes its terms, or returns null if it has none.</summary>
+    public LoggedRow? Remove(RecordRow id, TermBuffer terms)
     {
-        terms = default;
         if (!Seek(id.Partition, id.Key, out var at)) return null;
-        var removed = RowOf(_entries[at]);
-        terms = CopyTermsOf(_entries[at]);
+        var removed = Decode(_entries[at], terms);
         _entries.RemoveAt(at);
         return removed;
     }
@@ -112,11 +107,10 @@ internal sealed class LoggedRowTable(PackedList? entries = null)
         return (new RecordRow(new PartitionId(header.Partition), key), RowOf(entry));
     }
 
-    private LoggedTerms CopyTermsOf(ReadOnlySpan<byte> entry)
+    private LoggedRow? Decode(ReadOnlySpan<byte> entry, TermBuffer terms)
     {
-        _removedTerms.Clear();
-        _removedTerms.Raw(TermsOf(entry).Bytes);
-        return new LoggedTerms(_removedTerms.Written);
+        TermsOf(entry).Decode(terms);
+        return RowOf(entry);
     }
 
     private LoggedRow RowOf(ReadOnlySpan<byte> entry)

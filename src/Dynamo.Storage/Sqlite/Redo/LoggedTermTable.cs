@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using System.Text;
 using Dynamo.Core;
 
 namespace Dynamo.Storage;
@@ -13,14 +14,15 @@ internal sealed class LoggedTermTable
     private readonly PackedList _entries = new();
 
     /// <summary>Updates the index rows of a key whose terms change.</summary>
-    public void Change(RecordRow id, LoggedTerms before, LoggedTerms after)
+    public void Change(RecordRow id, TermBuffer before, TermBuffer after)
     {
-        for (LoggedTerms.Cursor old = before.First(), next = after.First(); !old.IsAtEnd || !next.IsAtEnd;)
+        for (var (i, j) = (0, 0); i < before.Count || j < after.Count;)
         {
-            var order = old.CompareTo(next);
-            if (order != 0) Change(id, order < 0 ? old : next, isNew: order > 0);
-            if (order <= 0) old.Advance();
-            if (order >= 0) next.Advance();
+            var order = i == before.Count ? 1 : j == after.Count ? -1 : before.Compare(i, after, j);
+            if (order < 0) Change(id, before, i, isNew: false);
+            if (order > 0) Change(id, after, j, isNew: true);
+            if (order <= 0) i++;
+            if (order >= 0) j++;
         }
     }
 
@@ -42,9 +44,12 @@ internal sealed class LoggedTermTable
         }
     }
 
-    private void Change(RecordRow id, LoggedTerms.Cursor term, bool isNew)
+    private void Change(RecordRow id, TermBuffer terms, int index, bool isNew)
     {
-        var entry = new Entry(id.Key.BucketUtf8, term.Field, term.Term, id.Key.Name, id.Partition.Index);
+        var term = terms.At(index, out var name, out _);
+        Span<byte> field = stackalloc byte[Encoding.UTF8.GetByteCount(name)]; // Value.MaxMetadataBytes at most.
+        Encoding.UTF8.GetBytes(name, field);
+        var entry = new Entry(id.Key.BucketUtf8, field, term, id.Key.Name, id.Partition.Index);
         Invariant.Holds(_entries.Seek(entry, out var at) != isNew, "The memtable has each term of its rows once.");
         if (isNew) entry.Write(_entries.Insert(at, entry.Length), id.Key.Position);
         else _entries.RemoveAt(at);

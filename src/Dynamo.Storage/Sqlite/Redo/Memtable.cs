@@ -19,6 +19,7 @@ internal sealed class Memtable
     private readonly LoggedRowTable _rows = new();
     private readonly Dictionary<PartitionId, int> _rowCounts = [];
     private readonly LoggedTermTable _index = new();
+    private readonly TermBuffer _oldTerms = new(), _newTerms = new();
     private readonly List<Snapshot> _snapshots = [];
 
     // Tombstones whose kind is Indexed, because they have pending changes.
@@ -36,16 +37,16 @@ internal sealed class Memtable
     {
         lock (_lock)
         {
-            var replaced = _rows.Put(id, row, terms, out var oldTerms);
+            var replaced = _rows.Put(id, row, terms, _oldTerms);
             if (replaced is null)
             {
                 _rowCounts[id.Partition] = _rowCounts.GetValueOrDefault(id.Partition) + 1;
                 foreach (var snapshot in _snapshots) snapshot.Changing(id, hasEntry: false);
             }
 
-            ChangeTerms(id, oldTerms, terms);
-            if (replaced is { } old) old.Segment.RemoveLive(id.Key, old.BodyBytes, oldTerms.Count);
-            row.Segment.AddLive(id.Key, row.BodyBytes, terms.Count);
+            ChangeTerms(id, terms);
+            if (replaced is { } old) old.Segment.RemoveLive(id.Key, old.BodyBytes, _oldTerms.Count);
+            row.Segment.AddLive(id.Key, row.BodyBytes, _newTerms.Count);
         }
     }
 
@@ -54,11 +55,11 @@ internal sealed class Memtable
     {
         lock (_lock)
         {
-            if (_rows.Remove(id, out var terms) is not { } removed) return;
+            if (_rows.Remove(id, _oldTerms) is not { } removed) return;
             foreach (var snapshot in _snapshots) snapshot.Changing(id, hasEntry: true);
             if (--_rowCounts[id.Partition] == 0) _rowCounts.Remove(id.Partition);
-            ChangeTerms(id, terms, default);
-            removed.Segment.RemoveLive(id.Key, removed.BodyBytes, terms.Count);
+            ChangeTerms(id, default);
+            removed.Segment.RemoveLive(id.Key, removed.BodyBytes, _oldTerms.Count);
         }
     }
 
@@ -159,11 +160,11 @@ internal sealed class Memtable
         }
     }
 
-    private void ChangeTerms(RecordRow id, LoggedTerms before, LoggedTerms after)
+    private void ChangeTerms(RecordRow id, LoggedTerms terms)
     {
-        if (before.IsOfTombstone) _indexedTombstones.Remove(id);
-        if (after.IsOfTombstone) _indexedTombstones.Add(id);
-        _index.Change(id, before, after);
+        if (_oldTerms.Count > 0) _indexedTombstones.Remove(id);
+        if (terms.IsOfTombstone) _indexedTombstones.Add(id);
+        _index.Change(id, _oldTerms, terms.Decode(_newTerms));
     }
 
     /// <summary>The memtable's matches for an index query, and the set of rows that it had at the same time.</summary>
