@@ -34,22 +34,7 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
     }
 
     /// <summary>Applies the writes, passes the turn on, and reports their results. It throws nothing.</summary>
-    public async Task Run()
-    {
-        if (await Apply(_writes, MaxWrites).ConfigureAwait(false) == Attempt.Split)
-        {
-            foreach (var write in _writes.ToArray())
-            {
-                List<PendingWrite> single = [write];
-                await Apply(single, maxWrites: 1).ConfigureAwait(false);
-                if (single.Count == 0) _writes.Remove(write);
-            }
-        }
-
-        queue.Leave(_key, _stored.Value, _stored.Outcome);
-        for (var i = 1; i < _writes.Count; i++) _writes[i].ReportInBackground();
-        if (_writes.Count > 0) _writes[0].Report();
-    }
+    public Task Run() => Apply(_writes, MaxWrites);
 
     private static bool FailIfOutOfTime(PendingWrite write)
     {
@@ -86,19 +71,18 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
             ? capture with { Steps = [.. changes[..^1].Select(static step => step.Image())] }
             : capture;
 
-    // Writes that run out of time are reported and removed from the list.
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<Attempt> Apply(List<PendingWrite> writes, int maxWrites)
+    // Writes that run out of time are reported and removed from the list. The turn ends with the list of all writes.
+    private async Task Apply(List<PendingWrite> writes, int maxWrites)
     {
+        var attempt = Attempt.Retry;
         try
         {
-            while (true)
+            while (attempt == Attempt.Retry)
             {
                 // A write joins only before the read, which could otherwise be older than the write's call.
                 queue.TakeWrites(_key, writes, maxWrites);
                 writes.RemoveAll(FailIfOutOfTime);
-                var attempt = writes.Count == 0 ? Attempt.Ended : await TryApply(writes).ConfigureAwait(false);
-                if (attempt != Attempt.Retry) return attempt;
+                attempt = writes.Count == 0 ? Attempt.Ended : await TryApply(writes).ConfigureAwait(false);
             }
         }
 #pragma warning disable CA1031 // The exception is thrown in each of the calls.
@@ -106,7 +90,22 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
 #pragma warning restore CA1031
         {
             foreach (var write in writes) write.Fail(error);
-            return Attempt.Ended;
+        }
+
+        if (writes != _writes) return;
+        if (attempt == Attempt.Split) await ApplySingly().ConfigureAwait(false);
+        queue.Leave(_key, _stored.Value, _stored.Outcome);
+        for (var i = 1; i < _writes.Count; i++) _writes[i].ReportInBackground();
+        if (_writes.Count > 0) _writes[0].Report();
+    }
+
+    private async Task ApplySingly()
+    {
+        foreach (var write in _writes.ToArray())
+        {
+            List<PendingWrite> single = [write];
+            await Apply(single, maxWrites: 1).ConfigureAwait(false);
+            if (single.Count == 0) _writes.Remove(write);
         }
     }
 
