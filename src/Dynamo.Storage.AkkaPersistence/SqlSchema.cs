@@ -15,18 +15,9 @@ namespace Dynamo.Storage;
 /// <c>PROCESS</c> privilege. This class only reads the catalog if the schema is complete. It omits the plugin's
 /// secondary indexes, which only Akka.Persistence.Query uses.
 /// </remarks>
-internal sealed class SqlSchema
+internal sealed class SqlSchema(SqlSchema.Dialect dialect, DataOptions options)
 {
-    private readonly Dialect _dialect;
-    private readonly DataOptions _database;
-
-    private SqlSchema(Dialect dialect, DataOptions database)
-    {
-        _dialect = dialect;
-        _database = database;
-    }
-
-    private enum Dialect
+    internal enum Dialect
     {
         Sqlite,
         PostgreSql,
@@ -44,10 +35,10 @@ internal sealed class SqlSchema
     /// <param name="plugin">The plugin's configuration.</param>
     public void EnsureJournal(Config plugin)
     {
-        var config = new JournalConfig(plugin).WithDataOptions(_database);
+        var config = new JournalConfig(plugin).WithDataOptions(options);
         var (tables, schema) = (config.TableConfig, config.TableConfig.SchemaName);
         var mapping = new Lazy<AkkaPersistenceDataConnectionFactory>(() => new(config));
-        using var database = new DataConnection(_database);
+        using var database = new DataConnection(options);
         EnsureTable<JournalRow>(database, schema, tables.EventJournalTable.Name, mapping);
         EnsureUniqueSequenceNumbers(database, schema, tables.EventJournalTable);
         if (config.PluginConfig.TagMode != TagMode.Csv)
@@ -60,8 +51,8 @@ internal sealed class SqlSchema
     /// <param name="plugin">The plugin's configuration.</param>
     public void EnsureSnapshots(Config plugin)
     {
-        var config = new SnapshotConfig(plugin).WithDataOptions(_database);
-        using var database = new DataConnection(_database);
+        var config = new SnapshotConfig(plugin).WithDataOptions(options);
+        using var database = new DataConnection(options);
         EnsureTable<LongSnapshotRow>(
             database, config.TableConfig.SchemaName, config.TableConfig.SnapshotTable.Name, new(() => new(config)));
     }
@@ -70,7 +61,7 @@ internal sealed class SqlSchema
         DataConnection database, string? schema, string table, Lazy<AkkaPersistenceDataConnectionFactory> mapping)
         where TRow : notnull
     {
-        var query = _dialect switch
+        var query = dialect switch
         {
             Dialect.Sqlite => "sqlite_master WHERE type = 'table' AND name = @name COLLATE NOCASE",
             Dialect.MySql => "information_schema.tables WHERE table_schema = DATABASE() AND table_name = @name",
@@ -85,8 +76,8 @@ internal sealed class SqlSchema
     private void EnsureUniqueSequenceNumbers(DataConnection database, string? schema, EventJournalTableConfig journal)
     {
         var (table, columns) = (journal.Name, journal.ColumnNames);
-        var index = _dialect == Dialect.MySql ? columns.PersistenceId : $"{table}_uq".ToLowerInvariant();
-        var query = _dialect switch
+        var index = dialect == Dialect.MySql ? columns.PersistenceId : $"{table}_uq".ToLowerInvariant();
+        var query = dialect switch
         {
             Dialect.Sqlite => "sqlite_master WHERE type = 'index' AND name = @index COLLATE NOCASE",
             Dialect.MySql => "information_schema.statistics WHERE table_schema = DATABASE() AND table_name = @name "
@@ -95,7 +86,7 @@ internal sealed class SqlSchema
                 + "AND indexname = @index",
         };
         if (Exists(database, query, schema, table, index)) return;
-        var prefix = _dialect == Dialect.PostgreSql && !string.IsNullOrEmpty(schema) ? $"{Quote(schema)}." : "";
+        var prefix = dialect == Dialect.PostgreSql && !string.IsNullOrEmpty(schema) ? $"{Quote(schema)}." : "";
         database.Execute(
             $"CREATE UNIQUE INDEX {Quote(index)} ON {prefix}{Quote(table)} "
             + $"({Quote(columns.PersistenceId)}, {Quote(columns.SequenceNumber)})");
@@ -109,7 +100,7 @@ internal sealed class SqlSchema
 
     private string Quote(string name)
     {
-        var quote = _dialect == Dialect.MySql ? "`" : "\"";
+        var quote = dialect == Dialect.MySql ? "`" : "\"";
         return quote + name.Replace(quote, quote + quote, StringComparison.Ordinal) + quote;
     }
 }

@@ -4,25 +4,17 @@ using Dynamo.Core;
 namespace Dynamo.Storage;
 
 /// <summary>A temporary copy of an in-memory store in the SQLite engine's format, inside the data directory.</summary>
-internal sealed class SqliteExport : IStoreExport
+internal sealed class SqliteExport(string folder, DataKey? key = null) : IStoreExport
 {
     private const string Prefix = "export-";
 
-    private readonly DataKey? _key;
-
-    private SqliteExport(string folder, DataKey? key = null)
-    {
-        Folder = folder;
-        _key = key;
-    }
-
-    public string Folder { get; }
+    public string Folder => folder;
 
     public string Database => Options.Database;
 
     // Without a redo log, the database file holds everything once it is checkpointed. Verify syncs it.
     private SqliteOptions Options =>
-        new() { Folder = Folder, Sync = SyncMode.Process, RowCacheBytes = 0, RedoLogBytes = 0, DataKey = _key };
+        new() { Folder = Folder, Sync = SyncMode.Process, RowCacheBytes = 0, RedoLogBytes = 0, DataKey = key };
 
     /// <summary>Writes a point-in-time copy of the durable state while writes continue.</summary>
     /// <remarks>
@@ -65,7 +57,7 @@ internal sealed class SqliteExport : IStoreExport
         }
 
         // Opening the copy was a write, too.
-        FinishedDatabase.VerifyAndSync(Database, _key);
+        FinishedDatabase.VerifyAndSync(Database, key);
     }
 
     /// <summary>Deletes the exports that a killed process left in a data directory.</summary>

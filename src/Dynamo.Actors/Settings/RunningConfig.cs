@@ -3,23 +3,12 @@ using Akka.Configuration.Hocon;
 namespace Dynamo.Actors;
 
 /// <summary>The immutable configuration in effect: that of the node's start, with the reloaded settings.</summary>
-internal sealed class RunningConfig
+internal sealed class RunningConfig(NodeConfig config, Dictionary<string, string>? texts = null)
 {
     // The text of each setting in effect, by its path.
-    private readonly Dictionary<string, string> _values;
+    private readonly Dictionary<string, string> _values = texts ?? ValuesOf(config);
 
-    public RunningConfig(NodeConfig started)
-        : this(started, ValuesOf(started))
-    {
-    }
-
-    private RunningConfig(NodeConfig config, Dictionary<string, string> values)
-    {
-        Config = config;
-        _values = values;
-    }
-
-    public NodeConfig Config { get; }
+    public NodeConfig Config => config;
 
     /// <summary>The settings that the last reload has changed.</summary>
     public IReadOnlyList<string> Applied { get; private init; } = [];

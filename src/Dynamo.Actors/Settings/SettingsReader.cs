@@ -69,65 +69,50 @@ internal sealed partial class SettingsReader(Config config, List<string> errors)
     }
 
     /// <summary>Reads an integer in <paramref name="min"/>..<paramref name="max"/>.</summary>
-    public long Number(string key, long min, long max) => Number(key, Text(key), min, max, "");
-
-    /// <summary>Reads an integer in <paramref name="min"/>..<paramref name="max"/>; null for <c>off</c>.</summary>
-    public long? NumberOrOff(string key, long min, long max)
+    public long Number(string key, long min, long max, string keyword = "")
     {
         var text = Text(key);
-        // "0" is a valid number, so it does not mean off.
-        return IsAny(text, OffWords) ? null : Number(key, text, min, max, "off or ");
-    }
-
-    private long Number(string key, string text, long min, long max, string keyword)
-    {
         if (Quantity.TryParseInteger(text, out var number) && number >= min && number <= max) return number;
         AddError(key, $"{key} is {Display(text)}; it must be {keyword}an integer from {min} to {max}.");
         return min;
     }
 
+    /// <summary>Reads an integer in <paramref name="min"/>..<paramref name="max"/>; null for <c>off</c>.</summary>
+    /// <remarks>"0" is a valid number, so it does not mean off.</remarks>
+    public long? NumberOrOff(string key, long min, long max) =>
+        IsAny(Text(key), OffWords) ? null : Number(key, min, max, "off or ");
+
     /// <summary>Reads a size in bytes in <paramref name="min"/>..<paramref name="max"/>.</summary>
-    public long Size(string key, long min, long max) => Size(key, Text(key), min, max, "");
-
-    /// <summary>Reads a size in bytes; <paramref name="auto"/> for <c>auto</c>.</summary>
-    public long SizeOrAuto(string key, long min, long max, long auto)
+    public long Size(string key, long min, long max, string keyword = "")
     {
         var text = Text(key);
-        return Is(text, "auto") ? auto : Size(key, text, min, max, "auto or ");
-    }
-
-    /// <summary>Reads a size in bytes in <paramref name="min"/>..<paramref name="max"/>; 0 for <c>off</c>.</summary>
-    public long SizeOrOff(string key, long min, long max)
-    {
-        var text = Text(key);
-        return IsAny(text, Off) ? 0 : Size(key, text, min, max, "off or ");
-    }
-
-    private long Size(string key, string text, long min, long max, string keyword)
-    {
         if (Quantity.TryParseSize(text, out var bytes) && bytes >= min && bytes <= max) return bytes;
         var range = $"from {Quantity.FormatSize(min)} to {Quantity.FormatSize(max)}";
         AddError(key, $"{key} is {Display(text)}; it must be {keyword}a size such as 512KiB or 1MiB, {range}.");
         return min;
     }
 
-    /// <summary>Reads a duration in <paramref name="min"/>..<paramref name="max"/>.</summary>
-    public TimeSpan Duration(string key, TimeSpan min, TimeSpan max) => Duration(key, Text(key), min, max, "");
+    /// <summary>Reads a size in bytes; <paramref name="auto"/> for <c>auto</c>.</summary>
+    public long SizeOrAuto(string key, long min, long max, long auto) =>
+        Is(Text(key), "auto") ? auto : Size(key, min, max, "auto or ");
 
-    /// <summary>Reads a duration in <paramref name="min"/>..<paramref name="max"/>; zero for <c>off</c>.</summary>
-    public TimeSpan DurationOrOff(string key, TimeSpan min, TimeSpan max)
+    /// <summary>Reads a size in bytes in <paramref name="min"/>..<paramref name="max"/>; 0 for <c>off</c>.</summary>
+    public long SizeOrOff(string key, long min, long max) =>
+        IsAny(Text(key), Off) ? 0 : Size(key, min, max, "off or ");
+
+    /// <summary>Reads a duration in <paramref name="min"/>..<paramref name="max"/>.</summary>
+    public TimeSpan Duration(string key, TimeSpan min, TimeSpan max, string keyword = "")
     {
         var text = Text(key);
-        return IsAny(text, OffWords) ? TimeSpan.Zero : Duration(key, text, min, max, "off or ");
-    }
-
-    private TimeSpan Duration(string key, string text, TimeSpan min, TimeSpan max, string keyword)
-    {
         if (Quantity.TryParseDuration(text, out var time) && time >= min && time <= max) return time;
         var range = $"from {Quantity.FormatDuration(min)} to {Quantity.FormatDuration(max)}";
         AddError(key, $"{key} is {Display(text)}; it must be {keyword}a duration such as 500ms or 10s, {range}.");
         return min;
     }
+
+    /// <summary>Reads a duration in <paramref name="min"/>..<paramref name="max"/>; zero for <c>off</c>.</summary>
+    public TimeSpan DurationOrOff(string key, TimeSpan min, TimeSpan max) =>
+        IsAny(Text(key), OffWords) ? TimeSpan.Zero : Duration(key, min, max, "off or ");
 
     /// <summary>Reads one of the given keywords, ignoring case.</summary>
     public string Choice(string key, params string[] words)

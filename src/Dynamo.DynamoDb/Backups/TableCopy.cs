@@ -8,31 +8,20 @@ namespace Dynamo.DynamoDb;
 /// stored progress, so an attempt that resumes after a pause cannot damage the result of its successor. Below the
 /// protocol level of bulk writes no progress is stored, and each attempt has its own bucket instead.
 /// </remarks>
-internal sealed class TableCopy
+internal sealed class TableCopy(DynamoDbService service, TableDefinition target, CancellationToken cancel)
 {
     private const string Name = "copy";
 
     private static readonly TimeSpan SaveEvery = TimeSpan.FromSeconds(5);
 
-    private readonly DynamoDbService _service;
-    private readonly TableStore _store;
-    private readonly StoredTask _task;
-    private readonly JobPace _pace;
-    private readonly TableDefinition _target;
-    private readonly CancellationToken _cancel;
-    private TaskState _state;
+    private readonly TableStore _store = service.Store;
+    private readonly JobPace _pace = new(service.Store, JobPace.Prompt);
+    private readonly StoredTask _task = new(service.Store, target.Id);
+    private TaskState _state = new(TaskKinds.OfCopy(target), target.Name, target.Filling!.Id);
 
-    private TableCopy(DynamoDbService service, TableDefinition target, CancellationToken cancel)
-    {
-        (_service, _store, _target, _cancel) = (service, service.Store, target, cancel);
-        _pace = new JobPace(_store, JobPace.Prompt);
-        _task = new StoredTask(_store, target.Id);
-        _state = new TaskState(TaskKinds.OfCopy(target), target.Name, Job.Id);
-    }
+    private CopyJob Job => target.Filling!;
 
-    private CopyJob Job => _target.Filling!;
-
-    private Catalog Catalog => _service.Catalog;
+    private Catalog Catalog => service.Catalog;
 
     private CopyProgress Progress => _state.Copy!;
 
@@ -83,8 +72,8 @@ internal sealed class TableCopy
 
     // Takes a step in another instance, whose token is canceled once the target has been deleted.
     private Task<T> WhileWanted<T>(Func<TableCopy, Task<T>> step) => Interruption.Run(
-        _service.Time, async () => await IsWanted() ? null : new TaskSupersededException(),
-        token => step(new TableCopy(_service, _target, token)), _cancel);
+        service.Time, async () => await IsWanted() ? null : new TaskSupersededException(),
+        token => step(new TableCopy(service, target, token)), cancel);
 
     private async Task<TaskTotals?> TryJoin(TaskState state)
     {
@@ -101,7 +90,7 @@ internal sealed class TableCopy
     private Task<TaskTotals?> Join(TaskState state)
     {
         _state = state;
-        return new PartWorkers(_task, state.Scan!, Page, IsWanted).Run(_cancel);
+        return new PartWorkers(_task, state.Scan!, Page, IsWanted).Run(cancel);
 
         // The items of a partition scatter over all partitions of the target, so only many reads fill bulk writes.
         async Task<ScanCursor?> Page(PartPage part)
@@ -114,7 +103,7 @@ internal sealed class TableCopy
                 writer.Add(page);
                 if (page.Next is not { } next || writer.IsFull || writer.Count >= _store.Limits.SmallTableItems)
                 {
-                    await writer.Flush(part.Guard, part.EndStep, _cancel);
+                    await writer.Flush(part.Guard, part.EndStep, cancel);
                     return page.Next;
                 }
 
@@ -134,7 +123,7 @@ internal sealed class TableCopy
         catch (TaskSupersededException)
         {
             // The target was deleted, or another attempt has replaced this one.
-            var current = await Catalog.Read(_target.StoredKey);
+            var current = await Catalog.Read(target.StoredKey);
             if (current is { IsDeleting: false } && current.Filling?.Id == Job.Id) return false;
         }
         catch (TaskAbandonedException)
@@ -144,8 +133,8 @@ internal sealed class TableCopy
         }
 
         await CopySource.Release(Catalog, Job);
-        _service.Jobs.Wake();
-        await _task.End(await ReadState(), _cancel);
+        service.Jobs.Wake();
+        await _task.End(await ReadState(), cancel);
         return false;
     }
 
@@ -171,8 +160,8 @@ internal sealed class TableCopy
 
         await ReadSource();
         if (Progress.Verifies) await Verify(source, TaskTotals.Sum(Progress.Scanned).Tally);
-        var counted = _target.Archived is null ? null : TaskTotals.Sum(Progress.Counted).Tally;
-        await Retry(() => Catalog.TryChange(_target, current => current.Filling is null ? current : current with
+        var counted = target.Archived is null ? null : TaskTotals.Sum(Progress.Counted).Tally;
+        await Retry(() => Catalog.TryChange(target, current => current.Filling is null ? current : current with
         {
             Filling = null,
             Archived = counted?.ApplyTo(current.Archived! with { Generation = Job.Generation }),
@@ -209,7 +198,7 @@ internal sealed class TableCopy
     private async Task<ScanPage> ReadPage(ScanCursor from, TaskTotals totals, PartitionId? last)
     {
         var isCopying = Progress.Stage == CopyStage.Copying;
-        var bucket = isCopying ? TableType.BucketOf(Job.SourceId) : _target.Bucket;
+        var bucket = isCopying ? TableType.BucketOf(Job.SourceId) : target.Bucket;
         var page = await Retry(() => _store.Scan(bucket, from, isCopying, last));
         if (!isCopying || Progress.Verifies) totals.Tally.Add(page);
         totals.Items += page.Items.Length;
@@ -226,34 +215,34 @@ internal sealed class TableCopy
 
     private async Task Undo(LogUndo? undo, ItemBatches writer)
     {
-        var savedAt = _service.Time.GetTimestamp();
+        var savedAt = service.Time.GetTimestamp();
         if (undo is not null) await undo.Run(Progress.Cuts, Progress.Undone, writer.Add, Advance);
 
         // Storing the next stage proves that no later attempt is writing, and ensures that none will.
-        await Flush(writer, Progress with { Stage = _target.Archived is null ? CopyStage.Done : CopyStage.Counting });
+        await Flush(writer, Progress with { Stage = target.Archived is null ? CopyStage.Done : CopyStage.Counting });
 
         async Task Advance(UndoCursor cursor)
         {
-            if (!writer.IsFull && _service.Time.GetElapsedTime(savedAt) < SaveEvery) return;
+            if (!writer.IsFull && service.Time.GetElapsedTime(savedAt) < SaveEvery) return;
             await Flush(writer, Progress with { Undone = cursor });
-            savedAt = _service.Time.GetTimestamp();
+            savedAt = service.Time.GetTimestamp();
         }
     }
 
     private async Task Flush(ItemBatches writer, CopyProgress reached)
     {
-        await writer.Flush(() => IsStored ? new WriteGuard(_task.Key, _state.Context) : null, EndPage, _cancel);
+        await writer.Flush(() => IsStored ? new WriteGuard(_task.Key, _state.Context) : null, EndPage, cancel);
         _state = _state with { Copy = reached };
         if (IsStored) _state = await _task.Write(_state);
     }
 
     // A backup needs no index terms, because a restore computes them.
     private ItemBatches NewWriter() =>
-        new(_store, _target.Archived is null ? _target : _target with { Indexes = [], TimeToLive = null }, Retry);
+        new(_store, target.Archived is null ? target : target with { Indexes = [], TimeToLive = null }, Retry);
 
     private async Task Verify(TableDefinition backup, ItemTally scanned)
     {
-        var verifier = new BackupVerifier(_service, backup);
+        var verifier = new BackupVerifier(service, backup);
         if (await Retry(() => verifier.Verify(scanned, Job.Generation)) is { } damage)
             throw new TaskAbandonedException(verifier.Explain(damage));
     }
@@ -262,7 +251,7 @@ internal sealed class TableCopy
     private async Task<TableDefinition> ReadSource() =>
         await Retry(() => CopySource.Find(Catalog, Job)) is { } source
         && source.Holds.Any(hold => hold.Id == Job.Id)
-        && await Retry(() => _service.Histories.ReadGeneration(source)) == Job.Generation
+        && await Retry(() => service.Histories.ReadGeneration(source)) == Job.Generation
         && (Job.From is not { } from || (source.History?.Log, source.History?.Epoch) == (from.Log, from.Epoch))
             ? source
             : throw new TaskAbandonedException(
@@ -270,7 +259,7 @@ internal sealed class TableCopy
 
     private async Task Discard()
     {
-        await Catalog.TryChange(_target, static current => current.Filling is null ? current
+        await Catalog.TryChange(target, static current => current.Filling is null ? current
             : current.Archived is null ? current with { IsDeleting = true }
             : current with { Archived = current.Archived with { IsDiscarded = true }, Filling = null });
         await CopySource.Release(Catalog, Job);
@@ -278,7 +267,7 @@ internal sealed class TableCopy
 
     private async Task EndPage()
     {
-        if (!await _pace.EndPage(_cancel)) return;
+        if (!await _pace.EndPage(cancel)) return;
         try
         {
             if (!await IsWanted()) throw new TaskSupersededException();
@@ -289,8 +278,8 @@ internal sealed class TableCopy
         }
     }
 
-    private async Task<bool> IsWanted() => await Catalog.Reread(_target)
+    private async Task<bool> IsWanted() => await Catalog.Reread(target)
         is { IsDeleting: false, Archived: null or { IsDiscarded: false } };
 
-    private Task<T> Retry<T>(Func<Task<T>> request) => _service.Jobs.Retry(request, _cancel);
+    private Task<T> Retry<T>(Func<Task<T>> request) => service.Jobs.Retry(request, cancel);
 }

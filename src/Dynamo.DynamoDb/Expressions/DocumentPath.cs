@@ -4,7 +4,7 @@ using System.Text;
 namespace Dynamo.DynamoDb;
 
 /// <summary>A step of a document path: the name of a map's member, or an index in a list.</summary>
-internal readonly struct PathStep
+internal readonly struct PathStep(ReadOnlyMemory<byte> name, int index)
 {
     /// <summary>Orders names as a map stores them, and indexes numerically.</summary>
     public static readonly Comparer<PathStep> Order = Comparer<PathStep>.Create(static (left, right) =>
@@ -12,17 +12,11 @@ internal readonly struct PathStep
             ? left.Index.CompareTo(right.Index)
             : left.Name.Span.SequenceCompareTo(right.Name.Span));
 
-    private PathStep(ReadOnlyMemory<byte> name, int index)
-    {
-        Name = name;
-        Index = index;
-    }
-
     /// <summary>Gets the member's name in UTF-8. It is empty for an index.</summary>
-    public ReadOnlyMemory<byte> Name { get; }
+    public ReadOnlyMemory<byte> Name { get; } = name;
 
     /// <summary>Gets the index, or -1 for a member.</summary>
-    public int Index { get; }
+    public int Index { get; } = index;
 
     public bool IsIndex => Index >= 0;
 

@@ -90,7 +90,21 @@ internal static class JsonDialects
         }
     }
 
-    private static void WritePipeline(Utf8JsonWriter writer, JsonElement value)
+    private static void WritePipeline(Utf8JsonWriter writer, JsonElement value) => WriteTyped(writer, value, member =>
+    {
+        var type = member.Name.ToUpperInvariant();
+        writer.WritePropertyName(type == "NULLVALUE" ? "NULL" : type);
+        WriteContents(writer, member.Value, WritePipeline);
+    });
+
+    private static void WriteNode(Utf8JsonWriter writer, JsonElement value) => WriteTyped(writer, value, member =>
+    {
+        writer.WritePropertyName(member.Name);
+        if (member.Name == "B") WriteBuffer(writer, member.Value);
+        else WriteContents(writer, member.Value, member.Name == "BS" ? WriteBuffer : WriteNode);
+    });
+
+    private static void WriteTyped(Utf8JsonWriter writer, JsonElement value, Action<JsonProperty> writeMember)
     {
         if (value.ValueKind != JsonValueKind.Object)
         {
@@ -99,32 +113,7 @@ internal static class JsonDialects
         }
 
         writer.WriteStartObject();
-        foreach (var member in value.EnumerateObject())
-        {
-            var type = member.Name.ToUpperInvariant();
-            writer.WritePropertyName(type == "NULLVALUE" ? "NULL" : type);
-            WriteContents(writer, member.Value, WritePipeline);
-        }
-
-        writer.WriteEndObject();
-    }
-
-    private static void WriteNode(Utf8JsonWriter writer, JsonElement value)
-    {
-        if (value.ValueKind != JsonValueKind.Object)
-        {
-            value.WriteTo(writer);
-            return;
-        }
-
-        writer.WriteStartObject();
-        foreach (var member in value.EnumerateObject())
-        {
-            writer.WritePropertyName(member.Name);
-            if (member.Name == "B") WriteBuffer(writer, member.Value);
-            else WriteContents(writer, member.Value, member.Name == "BS" ? WriteBuffer : WriteNode);
-        }
-
+        foreach (var member in value.EnumerateObject()) writeMember(member);
         writer.WriteEndObject();
     }
 

@@ -58,8 +58,7 @@ internal sealed class JsonItemWriter : IDisposable
     private void Write(string name, Item? item)
     {
         if (item is null) return;
-        _json.WritePropertyName(name);
-        item.Write(_json);
+        _json.WriteItem(name, item);
         Bytes += item.Size;
     }
 

@@ -7,7 +7,7 @@ namespace Dynamo.DynamoDb;
 /// <remarks>
 /// Its text is read whole, because a table's name and schema may follow its items. Only one item is parsed at a time.
 /// </remarks>
-internal sealed class TableDocument
+internal sealed class TableDocument(ArraySegment<byte> bytes)
 {
     /// <summary>The largest file: four times the limit of a BatchWriteItem request.</summary>
     public const int MaxBytes = 64 << 20;
@@ -17,10 +17,8 @@ internal sealed class TableDocument
     private readonly OrderedDictionary<string, JsonElement?> _tables = [];
     private readonly Dictionary<string, List<Extent>> _extents = [];
 
-    private TableDocument(ArraySegment<byte> bytes) => Bytes = bytes;
-
     /// <summary>The text, in UTF-8.</summary>
-    public ArraySegment<byte> Bytes { get; }
+    public ArraySegment<byte> Bytes => bytes;
 
     /// <summary>Each table's name, with its schema in a model or null.</summary>
     public IReadOnlyDictionary<string, JsonElement?> Tables => _tables;

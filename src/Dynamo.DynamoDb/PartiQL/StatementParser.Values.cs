@@ -86,8 +86,8 @@ internal sealed partial class StatementParser
 
     private AttributeValue NextParameter(int level)
     {
-        if (_usedParameters == _parameters.Count) throw WrongParameterCount();
-        var value = _parameters[_usedParameters++];
+        if (_usedParameters == parameters.Count) throw WrongParameterCount();
+        var value = parameters[_usedParameters++];
         return value.IsDeeperThan(AttributeValue.MaxLevels + 1 - level) ? throw ValueReader.TooDeep() : value;
     }
 

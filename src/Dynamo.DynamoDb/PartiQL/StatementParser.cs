@@ -13,22 +13,15 @@ namespace Dynamo.DynamoDb;
 /// returning = RETURNING ( ALL | MODIFIED ) ( OLD | NEW ) "*"
 /// </code>
 /// </remarks>
-internal sealed partial class StatementParser
+internal sealed partial class StatementParser(string text, IReadOnlyList<AttributeValue> parameters)
 {
     /// <summary>The longest statement, in characters.</summary>
     public const int MaxLength = 8192;
 
     private static readonly string[] UnsupportedClauses = ["LIMIT", "OFFSET", "GROUP", "HAVING", "JOIN", "UNION"];
 
-    private readonly StatementLexer _tokens;
-    private readonly IReadOnlyList<AttributeValue> _parameters;
+    private readonly StatementLexer _tokens = new(text);
     private int _usedParameters, _depth;
-
-    private StatementParser(string text, IReadOnlyList<AttributeValue> parameters)
-    {
-        _tokens = new StatementLexer(text);
-        _parameters = parameters;
-    }
 
     /// <summary>Parses a statement, with a value for each question mark.</summary>
     /// <remarks>The error for a LIMIT clause recommends <paramref name="limitOption"/>.</remarks>
@@ -61,7 +54,7 @@ internal sealed partial class StatementParser
             throw Invalid($"Unsupported clause: {clause}{(clause == "LIMIT" ? $". Use {limitOption}." : "")}");
         _tokens.Accept(";");
         if (_tokens.Kind != StatementToken.End) throw _tokens.Error("Unexpected token after expression");
-        if (_usedParameters < _parameters.Count) throw WrongParameterCount();
+        if (_usedParameters < parameters.Count) throw WrongParameterCount();
     }
 
     private Statement ParseStatement()

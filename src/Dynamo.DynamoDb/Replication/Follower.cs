@@ -3,7 +3,7 @@ using System.Collections.Concurrent;
 namespace Dynamo.DynamoDb;
 
 /// <summary>Pulls a peer's changes into the local replica. Several nodes may do so at once.</summary>
-internal sealed class Follower
+internal sealed class Follower(LocalReplica local, Replica peer)
 {
     // Unlike a response, a request must arrive within a fixed time.
     private const int MaxWantedBytes = 16 << 10;
@@ -13,37 +13,26 @@ internal sealed class Follower
     private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(100), MaxPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan SkipRelayWaitsFor = TimeSpan.FromSeconds(30);
 
-    private readonly LocalReplica _local;
-    private readonly Replica _peer;
-    private readonly StoredCursor _cursor;
-    private readonly ImageWriter _writer;
+    private readonly StoredCursor _cursor = new(local, peer.Id);
     private ulong _process;
-    private long _changedAt;
+    private long _changedAt = local.Service.Time.GetTimestamp();
     private long? _relayWaitFailedAt;
     private StepCost _cost;
 
-    public Follower(LocalReplica local, Replica peer)
-    {
-        _local = local;
-        _peer = peer;
-        _cursor = new StoredCursor(local, peer.Id);
-        _writer = new ImageWriter(local, peer, _cursor);
-        _changedAt = Time.GetTimestamp();
-        Sharing = new ShardSharing(local, peer.Id);
-    }
-
-    public ShardSharing Sharing { get; }
+    public ShardSharing Sharing { get; } = new(local, peer.Id);
 
     /// <summary>Whether the latest step has found no change.</summary>
     public bool IsAtEnd { get; private set; }
 
-    private TimeProvider Time => _local.Service.Time;
+    private TimeProvider Time => local.Service.Time;
+
+    private ImageWriter Writer => field ??= new(local, peer, _cursor);
 
     /// <summary>Applies the next batch of changes, and returns the time to wait before the following one.</summary>
     public async Task<TimeSpan> Step(CancellationToken cancel)
     {
         // A rejected key can be in any shard, and its write is safe only if that shard's position is unchanged.
-        var rejected = _writer.TakeRejected();
+        var rejected = Writer.TakeRejected();
         var isShared = Sharing.IsOn && rejected is null;
 
         // The process stays unknown unless this step succeeds, so the cursor is read and verified after any failure.
@@ -53,10 +42,10 @@ internal sealed class Follower
         {
             if (process == 0) await _cursor.Load();
             _cursor.Shards = isShared ? Sharing.Choose(_cursor.Value) : null;
-            var set = (await _local.Get()).Replicas!;
-            var isFirstCopy = await _local.FirstCopy.IsUnfinished(set);
-            if (_cursor.Shards is [] || (isFirstCopy && !_local.FirstCopy.TryTake(set, _peer.Id))) return MaxPause / 2;
-            var pull = new PullRequest(_peer.Region, _cursor.Value, process)
+            var set = (await local.Get()).Replicas!;
+            var isFirstCopy = await local.FirstCopy.IsUnfinished(set);
+            if (_cursor.Shards is [] || (isFirstCopy && !local.FirstCopy.TryTake(set, peer.Id))) return MaxPause / 2;
+            var pull = new PullRequest(peer.Region, _cursor.Value, process)
             {
                 Rejected = rejected,
                 Shards = _cursor.Shards,
@@ -66,7 +55,7 @@ internal sealed class Follower
         }
         catch
         {
-            _local.FirstCopy.Release(_peer.Id);
+            local.FirstCopy.Release(peer.Id);
             throw;
         }
     }
@@ -98,7 +87,7 @@ internal sealed class Follower
     private async Task<ChangeBatch> Fetch(PullRequest pull)
     {
         var startedAt = Time.GetTimestamp();
-        var batch = await _local.Call<ChangeBatch>(_peer, pull);
+        var batch = await local.Call<ChangeBatch>(peer, pull);
         _cost.Pulling += Time.GetElapsedTime(startedAt);
         return batch;
     }
@@ -106,7 +95,7 @@ internal sealed class Follower
     private async Task<bool> Apply(ChangeBatch batch, CancellationToken cancel)
     {
         var startedAt = Time.GetTimestamp();
-        var isApplied = await _writer.Apply(batch, cancel);
+        var isApplied = await Writer.Apply(batch, cancel);
         _cost.Applying += Time.GetElapsedTime(startedAt);
         _cost.Items += batch.Images.Length;
         return isApplied;
@@ -115,7 +104,7 @@ internal sealed class Follower
     // Returns false if the batch is outdated.
     private async Task<bool> FetchOffered(ChangeBatch offering, CancellationToken cancel)
     {
-        var table = await _local.Get();
+        var table = await local.Get();
         var missing = await Missing(Offers.Decode(table.Bucket, offering.Offers), cancel);
 
         // A relayed write is probably on its way from its writer, so it is not fetched while such writes arrive.
@@ -133,7 +122,7 @@ internal sealed class Follower
             var bytes = 0;
             var names = missing.Select(static offer => new ReadOnlyMemory<byte>(offer.Key.Name.ToArray()))
                 .Take(PullRequest.MaxWanted).TakeWhile((name, i) => (bytes += name.Length) <= MaxWantedBytes || i == 0);
-            var fetch = new PullRequest(_peer.Region, offering.Next, offering.Process) { Wanted = [.. names] };
+            var fetch = new PullRequest(peer.Region, offering.Next, offering.Process) { Wanted = [.. names] };
             var batch = await Fetch(fetch);
             if (batch.Served < 1 || !await Apply(batch, cancel)) return false;
             missing.RemoveRange(0, batch.Served);
@@ -142,7 +131,7 @@ internal sealed class Follower
         return true;
 
         bool IsRelayed((Key Key, Stamp Stamp) offer) =>
-            offer.Stamp.Replica != _peer.Id && table.Replicas!.Follows(offer.Stamp.Replica);
+            offer.Stamp.Replica != peer.Id && table.Replicas!.Follows(offer.Stamp.Replica);
     }
 
     private async Task<List<(Key Key, Stamp Stamp)>> Missing(
@@ -151,7 +140,7 @@ internal sealed class Follower
         ConcurrentQueue<(Key, Stamp)> missing = [];
         await TableStore.ForEach(offers, async offer =>
         {
-            var found = await _local.Store.Read(offer.Key);
+            var found = await local.Store.Read(offer.Key);
             if (found is null || offer.Stamp.Beats(ItemRow.Of(found).Stamp)) missing.Enqueue(offer);
         }, cancel);
         return [.. missing];

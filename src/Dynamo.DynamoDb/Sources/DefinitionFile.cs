@@ -6,7 +6,7 @@ using static Dynamo.DynamoDb.FileMessages;
 namespace Dynamo.DynamoDb;
 
 /// <summary>A file with tables but no items: CreateTable requests, or a CloudFormation, SAM or CDK template.</summary>
-internal sealed class DefinitionFile
+internal sealed class DefinitionFile(YamlDocument file)
 {
     private const string Table = "AWS::DynamoDB::Table", GlobalTable = "AWS::DynamoDB::GlobalTable";
     private const string SimpleTable = "AWS::Serverless::SimpleTable";
@@ -26,21 +26,19 @@ internal sealed class DefinitionFile
         "WarmThroughput", "WriteOnDemandThroughputSettings", "WriteProvisionedThroughputSettings",
     ];
 
-    private readonly YamlDocument _file;
     private readonly List<ImportSource> _tables = [];
     private readonly List<string> _remarks = [];
-
-    private DefinitionFile(YamlDocument file) => _file = file;
 
     /// <summary>Returns a source without files for each table.</summary>
     /// <exception cref="SourceException">The file is invalid, or has no table.</exception>
     public static List<ImportSource> Read(string path, Stream utf8)
     {
-        var reader = new DefinitionFile(new YamlDocument(path, utf8));
-        foreach (var root in reader._file.Roots.SelectMany(static it => (it as YamlSequenceNode)?.Children ?? [it]))
+        var file = new YamlDocument(path, utf8);
+        var reader = new DefinitionFile(file);
+        foreach (var root in file.Roots.SelectMany(static it => (it as YamlSequenceNode)?.Children ?? [it]))
         {
-            if (reader._file.Member(root, "Resources") is { } resources) reader.AddTemplate(root, resources);
-            else if (reader._file.Member(root, "AWSTemplateFormatVersion") is null) reader.AddRequest(root);
+            if (file.Member(root, "Resources") is { } resources) reader.AddTemplate(root, resources);
+            else if (file.Member(root, "AWSTemplateFormatVersion") is null) reader.AddRequest(root);
         }
 
         if (reader._tables is not [var first, .. var others])
@@ -67,28 +65,28 @@ internal sealed class DefinitionFile
 
     private void AddRequest(YamlNode root)
     {
-        var request = _file.Member(root, "Table") ?? _file.Member(root, "TableDescription") ?? root;
-        if (_file.Member(request, "KeySchema") is null || _file.Member(request, "TableName") is null)
-            throw _file.Error(root, "This is not a request for create-table, which has a TableName and a KeySchema.");
-        if (_file.Members(root).Concat(_file.Members(request)).Any(static it => FileKinds.ItemLists.Contains(it.Name)))
-            throw _file.Error(root, FileKinds.MixedDefinitionError);
-        var functions = new TemplateFunctions(_file, parameters: null);
-        Add(request, (JsonObject)_file.ToJson("The request", request, functions.Resolve)!);
+        var request = file.Member(root, "Table") ?? file.Member(root, "TableDescription") ?? root;
+        if (file.Member(request, "KeySchema") is null || file.Member(request, "TableName") is null)
+            throw file.Error(root, "This is not a request for create-table, which has a TableName and a KeySchema.");
+        if (file.Members(root).Concat(file.Members(request)).Any(static it => FileKinds.ItemLists.Contains(it.Name)))
+            throw file.Error(root, FileKinds.MixedDefinitionError);
+        var functions = new TemplateFunctions(file, parameters: null);
+        Add(request, (JsonObject)file.ToJson("The request", request, functions.Resolve)!);
     }
 
     private void AddTemplate(YamlNode template, YamlNode resources)
     {
-        var functions = new TemplateFunctions(_file, _file.Member(template, "Parameters"));
-        foreach (var (id, resource) in _file.Members(resources))
+        var functions = new TemplateFunctions(file, file.Member(template, "Parameters"));
+        foreach (var (id, resource) in file.Members(resources))
         {
-            var type = YamlDocument.TextOf(_file.Member(resource, "Type"));
+            var type = YamlDocument.TextOf(file.Member(resource, "Type"));
             if (type is null or "AWS::CloudFormation::Stack" or "AWS::Serverless::Application")
                 Remark(resource, $"{Quote(id)} is not expanded, so any tables in it are not created.");
             if (type is not (Table or GlobalTable or SimpleTable)) continue;
-            if (_file.Member(resource, "Condition") is not null)
+            if (file.Member(resource, "Condition") is not null)
                 Remark(resource, $"{Quote(id)} is created regardless of its Condition.");
 
-            var properties = Properties(_file.Member(resource, "Properties"), functions);
+            var properties = Properties(file.Member(resource, "Properties"), functions);
             properties["TableName"] ??= id;
 
             // A template enables a stream by its presence.
@@ -101,9 +99,9 @@ internal sealed class DefinitionFile
     {
         var json = new JsonObject();
         if (properties is null) return json;
-        foreach (var (name, value) in _file.Members(functions.Resolve("Properties", properties)))
+        foreach (var (name, value) in file.Members(functions.Resolve("Properties", properties)))
         {
-            if (Required.Contains(name) || IsCapacity(name)) json[name] = _file.ToJson(name, value, Resolve);
+            if (Required.Contains(name) || IsCapacity(name)) json[name] = file.ToJson(name, value, Resolve);
             else if (!Ignored.Contains(name)) Remark(value, $"The property {Quote(name)} is ignored.");
         }
 
@@ -117,7 +115,7 @@ internal sealed class DefinitionFile
             if (Ignored.Contains(name)) return null;
             try
             {
-                if (IsCapacity(name)) _ = _file.ToJson(name, node, functions.Resolve);
+                if (IsCapacity(name)) _ = file.ToJson(name, node, functions.Resolve);
                 return functions.Resolve(name, node);
             }
             catch (SourceException) when (IsCapacity(name))
@@ -129,9 +127,9 @@ internal sealed class DefinitionFile
 
     private void Add(YamlNode at, JsonObject request)
     {
-        var (name, place) = ($"{request["TableName"]}", _file.PlaceOf(at));
+        var (name, place) = ($"{request["TableName"]}", file.PlaceOf(at));
         if (_tables.Exists(table => table.Table == name))
-            throw _file.Error(at, $"The table {Quote(name)} is defined twice. Remove or rename one.");
+            throw file.Error(at, $"The table {Quote(name)} is defined twice. Remove or rename one.");
         var schema = JsonElement.Parse(request.ToJsonString(), new JsonDocumentOptions { MaxDepth = 128 });
 
         // An invalid table is reported before any is created.
@@ -140,5 +138,5 @@ internal sealed class DefinitionFile
             new ImportSource(name, []) { Define = other => definition with { Name = other }, DefinedAt = place });
     }
 
-    private void Remark(YamlNode at, string text) => _remarks.Add($"{_file.PlaceOf(at)}: {text}");
+    private void Remark(YamlNode at, string text) => _remarks.Add($"{file.PlaceOf(at)}: {text}");
 }

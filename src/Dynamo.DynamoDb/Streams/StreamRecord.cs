@@ -3,36 +3,26 @@ using System.Text.Json;
 namespace Dynamo.DynamoDb;
 
 /// <summary>A change as the Streams API shows it.</summary>
-internal sealed class StreamRecord
+internal sealed class StreamRecord(
+    TableStream stream, ShardIterator position, CapturedChange change, Item? old, Item? next)
 {
-    private readonly TableStream _stream;
-    private readonly ShardIterator _position;
-    private readonly CapturedChange _change;
-    private readonly Item _keys;
-    private readonly Item? _old, _new;
-
-    private StreamRecord(TableStream stream, ShardIterator position, CapturedChange change, Item? old, Item? next)
-    {
-        (_stream, _position, _change) = (stream, position, change);
-        _keys = stream.Table.KeyAttributesOf(next ?? old!);
-        _old = stream.Definition.ViewType is "OLD_IMAGE" or "NEW_AND_OLD_IMAGES" ? old : null;
-        _new = stream.Definition.ViewType is "NEW_IMAGE" or "NEW_AND_OLD_IMAGES" ? next : null;
-    }
+    private readonly Item? _old = stream.Definition.ViewType is "OLD_IMAGE" or "NEW_AND_OLD_IMAGES" ? old : null;
+    private readonly Item? _new = stream.Definition.ViewType is "NEW_IMAGE" or "NEW_AND_OLD_IMAGES" ? next : null;
 
     /// <summary>The position from which the record is read first.</summary>
-    public ShardIterator Position => _position;
+    public ShardIterator Position => position;
 
-    public Item Keys => _keys;
+    public Item Keys { get; } = stream.Table.KeyAttributesOf(next ?? old!);
 
-    public string SequenceNumber => field ??= _stream.SequenceNumber(_position.Shard, _position.Page, _position.Index);
+    public string SequenceNumber => field ??= stream.SequenceNumber(position.Shard, position.Page, position.Index);
 
-    public string EventName => _change.Old is null ? "INSERT" : _change.New is null ? "REMOVE" : "MODIFY";
+    public string EventName => change.Old is null ? "INSERT" : change.New is null ? "REMOVE" : "MODIFY";
 
     /// <summary>The time of the change, of which the record shows only whole seconds.</summary>
-    public DateTimeOffset Time => DateTimeOffset.UnixEpoch + TimeSpan.FromMicroseconds(_change.Time);
+    public DateTimeOffset Time => DateTimeOffset.UnixEpoch + TimeSpan.FromMicroseconds(change.Time);
 
     /// <summary>The record's <c>SizeBytes</c>.</summary>
-    public int Size => _keys.Size + (_old?.Size ?? 0) + (_new?.Size ?? 0);
+    public int Size => Keys.Size + (_old?.Size ?? 0) + (_new?.Size ?? 0);
 
     /// <summary>Returns the record of a change, or null if the item has not changed.</summary>
     /// <remarks>A corrupt image is left out, because an error would stop the shard's consumers for good.</remarks>
@@ -47,32 +37,25 @@ internal sealed class StreamRecord
 
     public void Write(Utf8JsonWriter json, bool isForLambda = false)
     {
-        json.WriteString("eventID", $"{_position.Log:x16}{_position.Shard:x2}{_position.Page:x11}{_position.Index:x3}");
+        json.WriteString("eventID", $"{position.Log:x16}{position.Shard:x2}{position.Page:x11}{position.Index:x3}");
         json.WriteString("eventName", EventName);
         json.WriteString("eventVersion", "1.1");
         json.WriteString("eventSource", "aws:dynamodb");
-        if (isForLambda) json.WriteString("eventSourceARN", _stream.Arn);
-        json.WriteString("awsRegion", _stream.Table.Region);
+        if (isForLambda) json.WriteString("eventSourceARN", stream.Arn);
+        json.WriteString("awsRegion", stream.Table.Region);
         json.WriteStartObject("dynamodb");
-        json.WriteNumber("ApproximateCreationDateTime", _change.Time / 1_000_000);
-        Write(json, "Keys", _keys);
-        Write(json, "NewImage", _new);
-        Write(json, "OldImage", _old);
+        json.WriteNumber("ApproximateCreationDateTime", change.Time / 1_000_000);
+        json.WriteItem("Keys", Keys);
+        if (_new is not null) json.WriteItem("NewImage", _new);
+        if (_old is not null) json.WriteItem("OldImage", _old);
         json.WriteString("SequenceNumber"u8, SequenceNumber);
         json.WriteNumber("SizeBytes", Size);
-        json.WriteString("StreamViewType", _stream.Definition.ViewType);
+        json.WriteString("StreamViewType", stream.Definition.ViewType);
         json.WriteEndObject();
-        if (!_change.IsExpiry) return;
+        if (!change.IsExpiry) return;
         json.WriteStartObject("userIdentity");
         json.WriteString(isForLambda ? "principalId" : "PrincipalId", "dynamodb.amazonaws.com");
         json.WriteString(isForLambda ? "type" : "Type", "Service");
         json.WriteEndObject();
-    }
-
-    private static void Write(Utf8JsonWriter json, string name, Item? item)
-    {
-        if (item is null) return;
-        json.WritePropertyName(name);
-        item.Write(json);
     }
 }

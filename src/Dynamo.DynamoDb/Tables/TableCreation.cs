@@ -5,12 +5,7 @@ namespace Dynamo.DynamoDb;
 /// <summary>The validation of a CreateTable request.</summary>
 internal static class TableCreation
 {
-    /// <summary>Returns the definition that a request describes, with a new id.</summary>
-    public static TableDefinition Read(RequestReader request) => Read(request, out _);
-
-    /// <summary>
-    /// Works like <see cref="Read(RequestReader)"/>, and also returns the stream's view type, or null.
-    /// </summary>
+    /// <summary>Returns the definition that a request describes, with a new id, and its stream's view type.</summary>
     public static TableDefinition Read(RequestReader request, out string? viewType)
     {
         var name = TableOperations.ReadName(request);

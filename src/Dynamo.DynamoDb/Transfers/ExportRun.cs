@@ -15,33 +15,21 @@ internal sealed record ExportedItem(Key Last, Item? New, Item? Old = null, long 
 /// A file's name and items depend only on the backup. An attempt that repeats one therefore leaves no duplicates for
 /// readers that ignore the manifests.
 /// </remarks>
-internal sealed class ExportRun
+internal sealed class ExportRun(TransferAttempt attempt, TableDefinition backup, ExportRequest request)
 {
     public const string Root = "AWSDynamoDB";
 
     private const int MaxFileBytes = 16 << 20, SmallTablesPerFile = 16;
 
-    private readonly TransferAttempt _attempt;
-    private readonly TableDefinition _backup;
-    private readonly ExportRequest _request;
-    private readonly Func<Item, bool> _filter;
-    private readonly IObjectStore _objects;
-
-    public ExportRun(TransferAttempt attempt, TableDefinition backup)
-    {
-        _attempt = attempt;
-        _backup = backup;
-        _request = new ExportRequest(Record.ReadRequest());
-        _filter = _request.FilterFor(backup);
-        _objects = attempt.Open(_request.Headers);
-    }
+    private readonly Func<Item, bool> _filter = request.FilterFor(backup);
+    private readonly IObjectStore _objects = attempt.Open(request.Headers);
 
     // GZipStream can write nothing at all for no data, which is not a valid gzip file.
     private static ReadOnlySpan<byte> EmptyGzip => [0x1F, 0x8B, 8, 0, 0, 0, 0, 0, 0, 3, 3, 0, 0, 0, 0, 0, 0, 0, 0, 0];
 
-    private TransferRecord Record => _attempt.Record;
+    private TransferRecord Record => attempt.Record;
 
-    private TableStore Store => _attempt.Service.Store;
+    private TableStore Store => attempt.Service.Store;
 
     /// <summary>Returns the key of a file in an export's directory, relative to the requested prefix.</summary>
     public static string KeyOf(TransferRecord export, string name) => $"{Root}/{export.Id}/{name}";
@@ -53,34 +41,34 @@ internal sealed class ExportRun
         if (Record.FileList is null)
         {
             await Put(ExportManifest.StartedName, default);
-            await _attempt.Save(Record with { FileList = ExportManifest.DataName });
+            await attempt.Save(Record with { FileList = ExportManifest.DataName });
         }
 
-        if (_backup.Filling is not null && Record.Since is null)
+        if (backup.Filling is not null && Record.Since is null)
         {
             await StartCopy();
             return null;
         }
 
-        if (_backup.Filling is not null) await new ChangeSpool(_attempt, _backup).Fill();
+        if (backup.Filling is not null) await new ChangeSpool(attempt, backup).Fill();
         while (Record.After is not null) await WriteDataFile();
-        if (Record.Since is null && Record.Processed != _backup.Archived!.ItemCount)
-            throw new TaskAbandonedException($"it has read {Record.Processed} of {_backup.Archived.ItemCount} items");
+        if (Record.Since is null && Record.Processed != backup.Archived!.ItemCount)
+            throw new TaskAbandonedException($"it has read {Record.Processed} of {backup.Archived.ItemCount} items");
         await WriteManifests();
         return TransferResult.Completed;
     }
 
     private Task Put(string name, ReadOnlyMemory<byte> content) =>
-        _objects.Put(KeyOf(Record, name), content, _attempt.Cancel);
+        _objects.Put(KeyOf(Record, name), content, attempt.Cancel);
 
     private async Task StartCopy()
     {
         // The time that the copy takes does not count as a failure, even if another node lacks the settings.
-        if (Record.FailingSince is not null) await _attempt.Save(Record);
-        if (!_backup.Transfer!.Fills) return;
-        await _attempt.Service.Catalog.TryChange(_backup, static current =>
+        if (Record.FailingSince is not null) await attempt.Save(Record);
+        if (!backup.Transfer!.Fills) return;
+        await attempt.Service.Catalog.TryChange(backup, static current =>
             current.Transfer is { } mark ? current with { Transfer = mark with { Fills = false } } : current);
-        _attempt.Service.Jobs.Wake();
+        attempt.Service.Jobs.Wake();
     }
 
     private async Task WriteDataFile()
@@ -100,14 +88,14 @@ internal sealed class ExportRun
                 ExportManifest.ChecksumOf(content));
 
             // An attempt that was paused may have read a backup that is being purged, and must not replace a good file.
-            await _attempt.ReadTarget();
-            await _objects.Put(key, content.GetBuffer().AsMemory(0, (int)content.Length), _attempt.Cancel);
-            await _attempt.Store.WriteFiles(Record, Record.Files, [file]);
+            await attempt.ReadTarget();
+            await _objects.Put(key, content.GetBuffer().AsMemory(0, (int)content.Length), attempt.Cancel);
+            await attempt.Store.WriteFiles(Record, Record.Files, [file]);
             next = next with { Files = Record.Files + 1 };
         }
 
         if (next.After is null) next = next with { WrittenAt = Store.Time.GetUtcNow() };
-        await _attempt.Save(next, next.After is null ? 1 : (double)next.Partition / Store.Node.Ring.PartitionCount);
+        await attempt.Save(next, next.After is null ? 1 : (double)next.Partition / Store.Node.Ring.PartitionCount);
     }
 
     // Returns the progress after the next file.
@@ -137,35 +125,35 @@ internal sealed class ExportRun
     private void Write(JsonItemWriter writer, ExportedItem item)
     {
         if ((item.New ?? item.Old) is not { } latest || Equals(item.Old, item.New) || !_filter(latest)) return;
-        var old = _request.View == ExportRequest.BothImages ? _request.Project(item.Old) : null;
-        if (Record.Since is null) writer.Write(_request.Project(latest)!);
-        else writer.WriteChange(item.Time, _backup.KeyAttributesOf(latest), old, _request.Project(item.New));
+        var old = request.View == ExportRequest.BothImages ? request.Project(item.Old) : null;
+        if (Record.Since is null) writer.Write(request.Project(latest)!);
+        else writer.WriteChange(item.Time, backup.KeyAttributesOf(latest), old, request.Project(item.New));
     }
 
     private async IAsyncEnumerable<ExportedItem> Scan(ScanCursor? next)
     {
         while (next is { } from)
         {
-            var page = await _attempt.Retry(() => Store.Scan(_backup.Bucket, from));
+            var page = await attempt.Retry(() => Store.Scan(backup.Bucket, from));
             foreach (var (key, found) in page.Items) yield return new ExportedItem(key, StoredItem.From(found));
-            await _attempt.EndPage();
+            await attempt.EndPage();
             next = page.Next;
         }
     }
 
     private async Task WriteManifests()
     {
-        var files = await _attempt.Store.ReadFiles<ExportedFile>(Record);
+        var files = await attempt.Store.ReadFiles<ExportedFile>(Record);
 
         // This proves that the list was read before any cleanup. Every attempt writes the same manifests.
-        await _attempt.ReadTarget();
+        await attempt.ReadTarget();
         Invariant.Holds(files.Count >= Record.Files, "An export's manifest lists every data file.");
         var summary = ExportManifest.Summary(
-            _backup.Arn, Record.TableId, Record.Id, Record.StartedAt, Record.WrittenAt!.Value, files);
+            backup.Arn, Record.TableId, Record.Id, Record.StartedAt, Record.WrittenAt!.Value, files);
         summary["s3Bucket"] = Record.Location.Bucket;
-        summary["s3Prefix"] = _request.Destination.Prefix is "" ? null : _request.Destination.Prefix;
-        summary["s3SseAlgorithm"] = _request.Algorithm;
-        summary["s3SseKmsKeyId"] = _request.Headers.KmsKeyId;
+        summary["s3Prefix"] = request.Destination.Prefix is "" ? null : request.Destination.Prefix;
+        summary["s3SseAlgorithm"] = request.Algorithm;
+        summary["s3SseKmsKeyId"] = request.Headers.KmsKeyId;
         summary["manifestFilesS3Key"] = Record.Location.KeyOf(KeyOf(Record, ExportManifest.FilesName));
         if (Record.ReadRequest().Element("FilterSpecification") is { } filter)
             summary["filterSpecification"] = JsonObject.Create(filter);
@@ -176,12 +164,12 @@ internal sealed class ExportRun
             summary["exportType"] = ExportManifest.Incremental;
             summary["exportFromTime"] = ExportManifest.Format(since.RestoredTo);
             summary["exportToTime"] = ExportManifest.Format(Record.Until);
-            summary["outputView"] = _request.View;
+            summary["outputView"] = request.View;
         }
         else
         {
             summary["exportTime"] = ExportManifest.Format(Record.Until);
-            var definition = _backup.WithoutHistory().WithId(Record.TableId) with { Transfer = null };
+            var definition = backup.WithoutHistory().WithId(Record.TableId) with { Transfer = null };
             await Put(ExportManifest.DefinitionName, TableCodec.Encode(definition).Body);
         }
 

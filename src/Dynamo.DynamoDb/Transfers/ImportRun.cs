@@ -1,7 +1,7 @@
 namespace Dynamo.DynamoDb;
 
 /// <summary>Fills a table that is being created from the objects that were listed when its import began.</summary>
-internal sealed class ImportRun
+internal sealed class ImportRun(TransferAttempt attempt, TableDefinition table, ImportRequest request)
 {
     public const string InvalidItems = "ItemValidationError";
 
@@ -9,36 +9,22 @@ internal sealed class ImportRun
 
     private static readonly TimeSpan SaveEvery = TimeSpan.FromSeconds(10);
 
-    private readonly TransferAttempt _attempt;
-    private readonly TableDefinition _table;
-    private readonly ImportRequest _request;
-    private readonly IObjectStore _objects;
-    private readonly ItemBatches _items;
+    private readonly IObjectStore _objects = attempt.Open(new S3Headers(request.Source.Owner));
+    private readonly ItemBatches _items = new(attempt.Service.Store, table, attempt.Retry);
 
     // The progress, including the items in the buffer.
-    private TransferRecord _reached;
-    private long _savedAt;
+    private TransferRecord _reached = attempt.Record;
+    private long _savedAt = attempt.Service.Time.GetTimestamp();
 
-    public ImportRun(TransferAttempt attempt, TableDefinition table)
-    {
-        _attempt = attempt;
-        _table = table;
-        _reached = attempt.Record;
-        _request = new ImportRequest(_reached.ReadRequest());
-        _objects = attempt.Open(new S3Headers(_request.Source.Owner));
-        _items = new ItemBatches(attempt.Service.Store, table, attempt.Retry);
-        _savedAt = Time.GetTimestamp();
-    }
-
-    private TimeProvider Time => _attempt.Service.Time;
+    private TimeProvider Time => attempt.Service.Time;
 
     public async Task<TransferResult> Run()
     {
         if (_reached.FileList is null && await PinObjects() is { } failure) return failure;
-        var objects = await _attempt.Store.ReadFiles<StoredObject>(_reached);
+        var objects = await attempt.Store.ReadFiles<StoredObject>(_reached);
 #pragma warning disable RS0030 // The readers block while they wait for data, so they need a thread of their own.
         await Task.Factory.StartNew(
-            () => Load(objects), _attempt.Cancel, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            () => Load(objects), attempt.Cancel, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 #pragma warning restore RS0030
         await Save(fraction: 1);
         Invariant.Holds(_reached.Files == objects.Count && _items.Count == 0, "An import writes all of its objects.");
@@ -52,8 +38,8 @@ internal sealed class ImportRun
     // The store is opened at the allowed prefix, so a key prefix "team" cannot reach the objects of "team2".
     private async Task<TransferResult?> PinObjects()
     {
-        var prefix = _request.Source.Prefix[_reached.Location.Path.Length..].TrimStart('/');
-        var objects = await _objects.List(prefix, _attempt.Cancel).Take(MaxObjects + 1).ToListAsync(_attempt.Cancel);
+        var prefix = request.Source.Prefix[_reached.Location.Path.Length..].TrimStart('/');
+        var objects = await _objects.List(prefix, attempt.Cancel).Take(MaxObjects + 1).ToListAsync(attempt.Cancel);
         if (objects.Count == 0)
             return TransferResult.Failed("S3NoSuchKey", $"No object starts with {_objects.Location}/{prefix}.");
         if (objects.Count > MaxObjects)
@@ -66,7 +52,7 @@ internal sealed class ImportRun
                 $"{_objects.Location}/{export}{ExportManifest.SummaryName} is missing, so that export is incomplete.");
         _reached = _reached with { FileList = TableRuntime.NewId() };
         foreach (var (part, listed) in objects.Chunk(ObjectsPerRow).Index())
-            await _attempt.Store.WriteFiles(_reached, part, listed);
+            await attempt.Store.WriteFiles(_reached, part, listed);
         await Save(fraction: 0);
         return null;
     }
@@ -83,7 +69,7 @@ internal sealed class ImportRun
                 && !await Exists(export + ExportManifest.SummaryName)) return export;
         return null;
 
-        ValueTask<bool> Exists(string key) => _objects.List(key, _attempt.Cancel).AnyAsync(_attempt.Cancel);
+        ValueTask<bool> Exists(string key) => _objects.List(key, attempt.Cancel).AnyAsync(attempt.Cancel);
     }
 
     private void Load(List<StoredObject> objects)
@@ -92,10 +78,10 @@ internal sealed class ImportRun
         var done = objects.Take(_reached.Files).Sum(static listed => listed.Size);
         foreach (var listed in objects.Skip(_reached.Files))
         {
-            using var reader = new ObjectReader(_objects, listed, Time, _attempt.Cancel);
+            using var reader = new ObjectReader(_objects, listed, Time, attempt.Cancel);
             var file = new ItemFile($"{_objects.Location}/{listed.Key}") { Content = reader.Content };
             var skipped = _reached.Lines;
-            if (listed.Size > 0) file.Read(_request.Context, Handle, _attempt.Cancel).GetAwaiter().GetResult();
+            if (listed.Size > 0) file.Read(request.Context, Handle, attempt.Cancel).GetAwaiter().GetResult();
             else if (Path.GetExtension(listed.Key) is ".gz" or ".zst")
                 Add(file.Failed(1, "The compressed object has no bytes.") with { EndsFile = true });
             done += listed.Size;
@@ -104,10 +90,10 @@ internal sealed class ImportRun
             // A compressed object can be read only from its start.
             ValueTask Handle(ItemLine line)
             {
-                _attempt.Cancel.ThrowIfCancellationRequested();
+                attempt.Cancel.ThrowIfCancellationRequested();
                 if (skipped-- <= 0) Add(line);
                 if (!_items.IsFull && Time.GetElapsedTime(_savedAt) < SaveEvery) return default;
-                (skipped < 0 ? Save((done + reader.Position) / total) : _attempt.ReadTarget()).GetAwaiter().GetResult();
+                (skipped < 0 ? Save((done + reader.Position) / total) : attempt.ReadTarget()).GetAwaiter().GetResult();
                 _savedAt = Time.GetTimestamp();
                 return default;
             }
@@ -138,10 +124,10 @@ internal sealed class ImportRun
     {
         try
         {
-            var key = _table.KeyOfItem(item);
-            IndexTerms.Validate(_table, item);
-            var value = StoredItem.Encode(_table, item);
-            if (value.Body.Length > _attempt.Service.MaxValueBytes)
+            var key = table.KeyOfItem(item);
+            IndexTerms.Validate(table, item);
+            var value = StoredItem.Encode(table, item);
+            if (value.Body.Length > attempt.Service.MaxValueBytes)
                 return "The item is larger than dynamo.requests.max-value-bytes.";
             _items.Add(key, value);
             return null;
@@ -154,7 +140,7 @@ internal sealed class ImportRun
 
     private async Task Save(double fraction)
     {
-        await _attempt.Flush(_items);
-        await _attempt.Save(_reached, fraction);
+        await attempt.Flush(_items);
+        await attempt.Save(_reached, fraction);
     }
 }

@@ -64,11 +64,12 @@ internal sealed class TransferJob(DynamoDbService service) : Job("An export or i
     private async Task<TransferResult?> Attempt(TransferAttempt attempt, CancellationToken cancel)
     {
         var isImport = attempt.Record.Kind == TransferRecord.Import;
+        RequestReader Request() => attempt.Record.ReadRequest();
         try
         {
             return isImport
-                ? await attempt.Run(target => new ImportRun(attempt, target).Run(), cancel)
-                : await attempt.Run(target => new ExportRun(attempt, target).Run(), cancel);
+                ? await attempt.Run(target => new ImportRun(attempt, target, new(Request())).Run(), cancel)
+                : await attempt.Run(target => new ExportRun(attempt, target, new(Request())).Run(), cancel);
         }
         catch (ObjectStoreException error)
         {

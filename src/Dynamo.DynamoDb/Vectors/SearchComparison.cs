@@ -28,7 +28,7 @@ internal sealed record SearchComparison(
         {
             if (kind == PredicateKind.In) throw Invalid($"The IN operator list must contain only {Placeholders}");
             if (kind == PredicateKind.Between) throw Invalid($"The BETWEEN operator bounds must be {Placeholders}");
-            (kind, operands) = (Mirrored(kind), [operands[1], operands[0]]);
+            (kind, operands) = (KeyCondition.Mirror(kind), [operands[1], operands[0]]);
         }
 
         if (operands.OfType<DocumentPath>().Any(static path => path.Steps.Length > 1))
@@ -59,13 +59,4 @@ internal sealed record SearchComparison(
             _ => [.. numbers],
         });
     }
-
-    private static PredicateKind Mirrored(PredicateKind kind) => kind switch
-    {
-        PredicateKind.Less => PredicateKind.Greater,
-        PredicateKind.LessOrEqual => PredicateKind.GreaterOrEqual,
-        PredicateKind.Greater => PredicateKind.Less,
-        PredicateKind.GreaterOrEqual => PredicateKind.LessOrEqual,
-        _ => kind,
-    };
 }

@@ -34,16 +34,11 @@ internal static class AdminEndpoints
     {
         var isStart = ctx.IsMethod("POST");
         var progress = await (isStart ? ctx.Node.Repair() : ctx.Node.RepairProgress()).ConfigureAwait(false);
-        if (progress is null)
-        {
-            await HttpResponses.Text(ctx, 503, $"{ctx.Node.Self} is down.").ConfigureAwait(false);
-            return;
-        }
-
-        var response = new RepairStatusResponse(
-            ctx.Node.Self.Name, progress.Pairs, progress.PairsOfRepair, progress.PairsLeft, progress.Exchanges,
-            progress.Failed, progress.KeysRepaired, progress.Scrub);
-        await StatusJson.Respond(ctx, response, isStart ? 202 : 200).ConfigureAwait(false);
+        var response = progress is null ? HttpResponses.Text(ctx, 503, $"{ctx.Node.Self} is down.")
+            : StatusJson.Respond(ctx, new RepairStatusResponse(
+                ctx.Node.Self.Name, progress.Pairs, progress.PairsOfRepair, progress.PairsLeft, progress.Exchanges,
+                progress.Failed, progress.KeysRepaired, progress.Scrub), isStart ? 202 : 200);
+        await response.ConfigureAwait(false);
     }
 
     public static async Task PreferenceList(HttpRequestContext ctx)
@@ -63,13 +58,8 @@ internal static class AdminEndpoints
     /// <summary>Returns the key's record and hints from the local store, without querying other replicas.</summary>
     public static async Task Local(HttpRequestContext ctx)
     {
-        if (await ctx.Node.Local(ctx.Key).ConfigureAwait(false) is not { } local)
-        {
-            await HttpResponses.NotFound(ctx).ConfigureAwait(false);
-            return;
-        }
-
-        await HttpResponses.JsonObject(ctx, json =>
+        var local = await ctx.Node.Local(ctx.Key).ConfigureAwait(false);
+        var response = local is null ? HttpResponses.NotFound(ctx) : HttpResponses.JsonObject(ctx, json =>
         {
             json.WriteString("node", ctx.Node.Self.Name);
             json.WriteString("bucket", BucketScope.NameOf(ctx.Bucket));
@@ -85,6 +75,7 @@ internal static class AdminEndpoints
                 json.WritePropertyName("record");
                 RecordJson.Write(json, hint.Record);
             });
-        }).ConfigureAwait(false);
+        });
+        await response.ConfigureAwait(false);
     }
 }

@@ -14,24 +14,13 @@ internal static class BackupEndpoint
             if (await BodyReader.ReadOrReject(ctx, MaxBytes).ConfigureAwait(false) is not { } bytes) return;
 
             // Prevents CSRF: a browser cannot send this content type cross-origin without a preflight.
-            if (ctx.Request.ContentType?.StartsWith("application/json", StringComparison.OrdinalIgnoreCase) != true)
-            {
-                await HttpResponses.Text(ctx, 415, "A backup request must have Content-Type application/json.").ConfigureAwait(false);
-                return;
-            }
-
-            if (Read(bytes, out var folder, out var rate) is { } error)
-            {
-                await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
-                return;
-            }
-
+            var isJson = ctx.Request.ContentType?.StartsWith("application/json", StringComparison.OrdinalIgnoreCase);
+            const string notJson = "A backup request must have Content-Type application/json.";
+            if (await ctx.RejectIf(isJson != true, 415, notJson).ConfigureAwait(false)) return;
+            if (await ctx.RejectIf(Read(bytes, out var folder, out var rate)).ConfigureAwait(false)) return;
             if (!await RefillGuard.Admit(ctx).ConfigureAwait(false)) return;
-            if (await ctx.Node.Backup(folder, rate).ConfigureAwait(false) is { Length: > 0 } rejection)
-            {
-                await HttpResponses.Text(ctx, 409, rejection).ConfigureAwait(false);
-                return;
-            }
+            var rejection = await ctx.Node.Backup(folder, rate).ConfigureAwait(false);
+            if (await ctx.RejectIf(rejection is { Length: > 0 }, 409, rejection).ConfigureAwait(false)) return;
         }
 
         var response = new BackupStatusResponse(

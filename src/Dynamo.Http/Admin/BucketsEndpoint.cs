@@ -12,22 +12,13 @@ internal static class BucketsEndpoint
         var scope = BucketScope.Parse(
             ctx.Target.Query("type") is { Length: > 0 } named ? named : TypedBucket.Default, ctx.Node.BucketTypes);
         var type = scope.Type;
-        if (type != TypedBucket.Default && ctx.Node.BucketTypes.GetValueOrDefault(type) is not { IsActive: true })
-        {
-            await HttpResponses.Text(ctx, 404, BucketTypes.UnknownTypeMessage(type)).ConfigureAwait(false);
-            return;
-        }
-
+        var isKnown = type == TypedBucket.Default || ctx.Node.BucketTypes.GetValueOrDefault(type) is { IsActive: true };
+        if (await ctx.RejectIf(!isKnown, 404, BucketTypes.UnknownTypeMessage(type)).ConfigureAwait(false)) return;
         var request = new ListRequest(type == TypedBucket.Default ? null : TypedBucket.OfType(type), null);
         var names = new List<string>();
         await foreach (var page in ctx.Node.List(request, ctx.Aborted).ConfigureAwait(false))
         {
-            if (page is not Listing listing)
-            {
-                await HttpResponses.Failure(ctx, page).ConfigureAwait(false);
-                return;
-            }
-
+            if (await ctx.Expect<Listing>(page).ConfigureAwait(false) is not { } listing) return;
             names.AddRange(scope.Select(listing.Names).Select(static name => Encoding.UTF8.GetString(name.Span)));
             // Leaving the loop cancels the listing on every node.
             if (listing.Last || names.Count > MaxBuckets) break;

@@ -27,12 +27,9 @@ internal static class ClusterSnapshotEndpoint
     public static async Task Run(HttpRequestContext ctx)
     {
         // Prevents CSRF: a browser cannot send this content type cross-origin without a preflight.
-        if (ctx.Request.ContentType?.StartsWith("application/json", StringComparison.OrdinalIgnoreCase) != true)
-        {
-            await HttpResponses.Text(ctx, 415, "Content-Type must be application/json.").ConfigureAwait(false);
+        var isJson = ctx.Request.ContentType?.StartsWith("application/json", StringComparison.OrdinalIgnoreCase);
+        if (await ctx.RejectIf(isJson != true, 415, "Content-Type must be application/json.").ConfigureAwait(false))
             return;
-        }
-
         try
         {
             await Dispatch(ctx, ctx.Node as IBackupPort).ConfigureAwait(false);

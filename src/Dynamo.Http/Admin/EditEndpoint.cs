@@ -42,12 +42,7 @@ internal static class EditEndpoint
         TimeSpan? ttl = null;
         var error = edit.ApplyTo(original?.Value ?? new Value { Body = default }, out var value)
             ?? edit.ReadTtl(original, ctx.Options.Time.GetUtcNow(), out ttl);
-        if (error is not null)
-        {
-            await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
-            return;
-        }
-
+        if (await ctx.RejectIf(error).ConfigureAwait(false)) return;
         var options = query.Put with { Ttl = ttl };
         // In a consistent bucket, no context or that of a missing key means that the key must be absent.
         ClientRequest request = ctx.Node.Properties(ctx.Bucket).Consistent

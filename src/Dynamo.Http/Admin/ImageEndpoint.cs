@@ -17,12 +17,9 @@ internal static class ImageEndpoint
 
     public static async Task Read(HttpRequestContext ctx)
     {
-        if (ctx.Request.ContentType != ImageWireFormat.ContentType)
-        {
-            await HttpResponses.Text(ctx, 415, $"Content-Type must be {ImageWireFormat.ContentType}. See 'dynamo backup --help'.").ConfigureAwait(false);
-            return;
-        }
-
+        const string wrongType = $"Content-Type must be {ImageWireFormat.ContentType}. See 'dynamo backup --help'.";
+        var isOtherType = ctx.Request.ContentType != ImageWireFormat.ContentType;
+        if (await ctx.RejectIf(isOtherType, 415, wrongType).ConfigureAwait(false)) return;
         var knownHashes = await BodyReader.ReadOrReject(ctx, ImageWireFormat.MaxBytes).ConfigureAwait(false);
         if (knownHashes is null) return;
 
@@ -49,12 +46,10 @@ internal static class ImageEndpoint
         using (image)
         {
             // A client that knows no encryption would download everything, and then report the database as damaged.
-            if (image is IEncryptedImage { WrappedKey: not null } && ctx.Target.Query("accept_encrypted") != "true")
-            {
-                await HttpResponses.Text(ctx, 409, "The store is encrypted. Use dynamo 0.5.0 or later to back it up.").ConfigureAwait(false);
-                return;
-            }
-
+            const string encrypted = "The store is encrypted. Use dynamo 0.5.0 or later to back it up.";
+            var isUnreadable = image is IEncryptedImage { WrappedKey: not null }
+                && ctx.Target.Query("accept_encrypted") != "true";
+            if (await ctx.RejectIf(isUnreadable, 409, encrypted).ConfigureAwait(false)) return;
             ctx.Response.ContentType = ImageWireFormat.ContentType;
             if (await ChunkedWriter.Send(ctx, ImageWireFormat.WriteHeader(image)).ConfigureAwait(false)
                 && await SendDatabase(ctx, image, knownHashes.AsMemory(4), chunk, rate).ConfigureAwait(false))

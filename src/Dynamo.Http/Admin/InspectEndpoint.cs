@@ -14,12 +14,8 @@ internal static class InspectEndpoint
     public static async Task Get(HttpRequestContext ctx)
     {
         var properties = ctx.Node.Properties(ctx.Bucket);
-        if (OperationQuery.Parse(ctx.Target, properties.NVal, out var query) is { } error)
-        {
-            await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
-            return;
-        }
-
+        var error = OperationQuery.Parse(ctx.Target, properties.NVal, out var query);
+        if (await ctx.RejectIf(error).ConfigureAwait(false)) return;
         var outcome = await ctx.Node.Execute(new GetRequest(ctx.Key, query.Get)).ConfigureAwait(false);
         if (outcome is not (Found or NotFound))
         {
@@ -42,9 +38,7 @@ internal static class InspectEndpoint
             json.WriteBoolean("last_write_wins", properties.IsLastWriteWins);
             if (properties.Consistent) json.WriteBoolean("consistent", true);
             if (properties.Ttl is { } ttl) json.WriteNumber("bucket_ttl", ttl.TotalSeconds);
-            json.WriteStartArray("siblings");
-            foreach (var sibling in siblings) RecordJson.Write(json, sibling, limit);
-            json.WriteEndArray();
+            json.WriteObjects("siblings", siblings, sibling => RecordJson.WriteFields(json, sibling, limit));
         }).ConfigureAwait(false);
     }
 }

@@ -16,11 +16,7 @@ internal static class ItemReplacement
 
     public static async Task Run(HttpRequestContext ctx, byte[] body)
     {
-        if (VersionsWireFormat.DecodeItemBatch(body, out var batch) is { } error)
-        {
-            await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
-            return;
-        }
+        if (await ctx.RejectIf(VersionsWireFormat.DecodeItemBatch(body, out var batch)).ConfigureAwait(false)) return;
 
         // An empty batch tells a client that the node supports this request, and with a log, that log's generation.
         if (batch.Writes.Count == 0)

@@ -46,11 +46,7 @@ internal static class LinkEndpoints
 
         var origin = new ChangeOrigin(ctx.Node.Self, body.Text("by") ?? "", new Instant(ctx.Options.Time.GetUtcNow().ToUnixTimeMilliseconds() * 1000));
         var error = Read(kind, body, current.Latest.Link, origin, out var change) ?? change.Validate();
-        if (error is not null)
-        {
-            await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
-            return;
-        }
+        if (await ctx.RejectIf(error).ConfigureAwait(false)) return;
 
         // Pause and resume are idempotent: only one side may be paused, and resuming both must not fail on the other.
         if (kind is "pause" or "resume" && change is MembershipChange.Link { With: var same } && same == current.Latest.Link)

@@ -21,27 +21,17 @@ internal sealed class MembershipBody
         if (bytes.IsEmpty) return null;
         if (allowedFields.Length == 0) return DynamoError.Invalid("The body must be empty or {}.");
         var usage = $"The body must be a JSON object with {string.Join(", ", allowedFields.Select(static k => $"\"{k}\""))}.";
-        try
+        var read = body;
+        return JsonObjects.Read(bytes, usage, ' ', root =>
         {
-            using var document = BodyReader.ParseJson(bytes);
-            if (document.RootElement.ValueKind != JsonValueKind.Object) return DynamoError.Invalid(usage);
-            foreach (var property in document.RootElement.EnumerateObject())
+            foreach (var property in root.EnumerateObject())
             {
                 if (!allowedFields.Contains(property.Name)) return DynamoError.Invalid(usage);
-                if (body.ReadProperty(property.Name, property.Value) is { } error) return error;
+                if (read.ReadProperty(property.Name, property.Value) is { } error) return error;
             }
 
             return null;
-        }
-        catch (JsonException ex)
-        {
-            return DynamoError.Invalid($"{usage} {BodyReader.DescribeJsonError(bytes, ex)}");
-        }
-        catch (InvalidOperationException)
-        {
-            // A name or string contains an unpaired surrogate.
-            return DynamoError.Invalid(usage);
-        }
+        });
     }
 
     /// <summary>Builds the change for a kind (the last path segment).</summary>

@@ -1,5 +1,4 @@
 using Dynamo.Platform;
-using Microsoft.Net.Http.Headers;
 
 namespace Dynamo.Http;
 
@@ -45,12 +44,9 @@ internal static class MembershipEndpoints
         ulong? basedOn = null;
         if (body.Text("based_on") is { } text)
         {
-            if (!MembershipJson.TryParseDigest(text, out var digest))
-            {
-                await HttpResponses.Text(ctx, 400, "\"based_on\" must be the 16 hexadecimal digits that a plan showed.").ConfigureAwait(false);
-                return;
-            }
-
+            const string invalid = "\"based_on\" must be the 16 hexadecimal digits that a plan showed.";
+            var isDigest = MembershipJson.TryParseDigest(text, out var digest);
+            if (await ctx.RejectIf(!isDigest, 400, invalid).ConfigureAwait(false)) return;
             basedOn = digest;
         }
 
@@ -67,17 +63,11 @@ internal static class MembershipEndpoints
 
         // An empty object is equivalent to no body.
         if (string.Concat(SavedText.Decode(bytes).Where(static c => !char.IsWhiteSpace(c))) is "" or "{}") bytes = [];
-        if (bytes.Length > 0 && !(MediaTypeHeaderValue.TryParse(ctx.Request.ContentType, out var type)
-            && type.MediaType.Equals("application/json", StringComparison.OrdinalIgnoreCase)))
-        {
-            await HttpResponses.Text(ctx, 415, "Membership changes must have Content-Type application/json.").ConfigureAwait(false);
-            return null;
-        }
-
+        const string notJson = "Membership changes must have Content-Type application/json.";
+        var isOtherType = bytes.Length > 0 && !PropertiesEndpoint.IsJson(ctx);
+        if (await ctx.RejectIf(isOtherType, 415, notJson).ConfigureAwait(false)) return null;
         var error = MembershipBody.Parse(bytes, allowedFields, out var body);
-        if (error is null) return body;
-        await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
-        return null;
+        return await ctx.RejectIf(error).ConfigureAwait(false) ? null : body;
     }
 
     private static Task WriteStaged(HttpRequestContext ctx, MembershipAnswer<MembershipStatus> result, int status) =>

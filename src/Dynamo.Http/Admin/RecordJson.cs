@@ -19,16 +19,13 @@ internal static class RecordJson
             json.WriteNumber("last", range.Last);
         });
         json.WriteBoolean("deleted", record.IsDeleted);
-        json.WriteStartArray("siblings");
-        foreach (var sibling in record.Siblings) Write(json, sibling, MaxShownBytes);
-        json.WriteEndArray();
+        json.WriteObjects("siblings", record.Siblings, sibling => WriteFields(json, sibling, MaxShownBytes));
         json.WriteEndObject();
     }
 
-    /// <summary>Writes one sibling, omitting its body if that exceeds the given size.</summary>
-    public static void Write(Utf8JsonWriter json, Sibling sibling, int maxShownBytes)
+    /// <summary>Writes the fields of one sibling, omitting its body if that exceeds the given size.</summary>
+    public static void WriteFields(Utf8JsonWriter json, Sibling sibling, int maxShownBytes)
     {
-        json.WriteStartObject();
         json.WriteStartObject("dot");
         WriteReplica(json, sibling.Dot.Replica);
         json.WriteNumber("counter", sibling.Dot.Counter);
@@ -37,22 +34,18 @@ internal static class RecordJson
         json.WriteNumber("timestamp", sibling.Timestamp);
         if (sibling.ExpiresAt > 0) json.WriteNumber("expires_at", sibling.ExpiresAt);
         json.WriteBoolean("tombstone", sibling.IsTombstone);
-        if (sibling.Value is { } value)
-        {
-            json.WriteString("content_type", value.ContentType);
-            json.WriteString("content_encoding", value.ContentEncoding);
-            json.WriteStartObject("metadata");
-            foreach (var (name, text) in value.Metadata) json.WriteString(name, text);
-            json.WriteEndObject();
-            WriteIndex(json, value);
-            json.WriteStartObject("headers");
-            foreach (var (name, text) in HeadersOf(value)) json.WriteString(name, text);
-            json.WriteEndObject();
-            json.WriteNumber("bytes", value.Body.Length);
-            if (value.Body.Length <= maxShownBytes) json.WriteBase64String("value", value.Body.Span);
-        }
-
+        if (sibling.Value is not { } value) return;
+        json.WriteString("content_type", value.ContentType);
+        json.WriteString("content_encoding", value.ContentEncoding);
+        json.WriteStartObject("metadata");
+        foreach (var (name, text) in value.Metadata) json.WriteString(name, text);
         json.WriteEndObject();
+        WriteIndex(json, value);
+        json.WriteStartObject("headers");
+        foreach (var (name, text) in HeadersOf(value)) json.WriteString(name, text);
+        json.WriteEndObject();
+        json.WriteNumber("bytes", value.Body.Length);
+        if (value.Body.Length <= maxShownBytes) json.WriteBase64String("value", value.Body.Span);
     }
 
     /// <summary>Writes the terms of each of a value's index fields.</summary>

@@ -72,12 +72,8 @@ internal static class SafetyEndpoints
     {
         var nodes = ctx.Target.QueryList("node")
             .Select(static name => NodeId.TryParse(name, out var parsed) ? parsed : default).Distinct().ToArray();
-        if (nodes.Any(static named => named.IsNone))
-        {
-            await HttpResponses.Text(ctx, 400, "The node query parameter is not a valid node name.").ConfigureAwait(false);
-            return;
-        }
-
+        const string invalid = "The node query parameter is not a valid node name.";
+        if (await ctx.RejectIf(nodes.Any(static named => named.IsNone), 400, invalid).ConfigureAwait(false)) return;
         if (await Survey(ctx, comparesBuckets).ConfigureAwait(false) is not { } report) return;
         var (obstacles, confirmation) = evaluate(report, nodes);
         var reasons = string.Join('\n', obstacles);
@@ -99,7 +95,6 @@ internal static class SafetyEndpoints
         ctx.Response.Headers.CacheControl = "no-store";
         var request = new SafetyRequest { ComparesBuckets = comparesBuckets };
         var outcome = await ctx.Node.Execute(request).ConfigureAwait(false);
-        if (outcome is not SafetyReport) await HttpResponses.Failure(ctx, outcome).ConfigureAwait(false);
-        return outcome as SafetyReport;
+        return await ctx.Expect<SafetyReport>(outcome).ConfigureAwait(false);
     }
 }

@@ -1,5 +1,3 @@
-using System.Text.Json;
-
 namespace Dynamo.Http;
 
 /// <summary><c>/admin/settings</c>: reads and changes cluster-wide settings.</summary>
@@ -27,22 +25,17 @@ internal static class SettingsEndpoint
 
     private static PlusInKeys? Read(byte[] body)
     {
-        try
+        string? word = null;
+        _ = JsonObjects.Read(body, Usage, ' ', root =>
         {
-            using var document = BodyReader.ParseJson(body);
-            if (document.RootElement.ValueKind != JsonValueKind.Object) return null;
-            return document.RootElement.EnumerateObject().ToList() is [{ Name: "plus_in_keys", Value.ValueKind: JsonValueKind.String } one]
-                ? one.Value.GetString()!.ToLowerInvariant() switch
-                {
-                    "blank" => PlusInKeys.Blank,
-                    "literal" => PlusInKeys.Literal,
-                    _ => null,
-                }
-                : null;
-        }
-        catch (Exception ex) when (ex is JsonException or InvalidOperationException)
-        {
+            if (root.EnumerateObject().ToList() is [{ Name: "plus_in_keys" } one]) word = one.Value.GetString();
             return null;
-        }
+        });
+        return word?.ToLowerInvariant() switch
+        {
+            "blank" => PlusInKeys.Blank,
+            "literal" => PlusInKeys.Literal,
+            _ => null,
+        };
     }
 }

@@ -16,15 +16,13 @@ internal static class TablesEndpoint
 
     /// <summary>Points such a client to the DynamoDB port, in the only error format that it displays.</summary>
     public static Task RejectWrongPort(HttpContext http) =>
-        HttpResponses.Bytes(http, 400, "application/x-amz-json-1.0", HttpResponses.JsonBytes(static json =>
+        HttpResponses.Bytes(http, 400, "application/x-amz-json-1.0", JsonObjects.Write(static json =>
         {
-            json.WriteStartObject();
             json.WriteString("__type", "com.amazonaws.dynamodb.v20120810#WrongPortException");
             json.WriteString(
                 "message",
                 "This is the node's HTTP port. Set the endpoint to its DynamoDB port, dynamo.dynamodb.port, "
                 + "which is 8000 for the first node of 'dynamo up'.");
-            json.WriteEndObject();
         }));
 
     /// <summary>Handles GET /admin/tables.</summary>

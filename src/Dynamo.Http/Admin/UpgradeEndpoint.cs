@@ -14,14 +14,11 @@ internal static class UpgradeEndpoint
         }
 
         // A script that was written for an earlier release names that release's level.
-        if (!int.TryParse(ctx.Target.Query("level"), NumberStyles.None, CultureInfo.InvariantCulture, out var level)
-            || level <= FormatLevel.LastAutomatic)
-        {
-            await HttpResponses.Text(ctx, 400, $"Specify the protocol level to activate: ?level={FormatLevel.Newest}.")
-                .ConfigureAwait(false);
-            return;
-        }
-
+        var text = ctx.Target.Query("level");
+        var isValid = int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var level)
+            && level > FormatLevel.LastAutomatic;
+        var usage = $"Specify the protocol level to activate: ?level={FormatLevel.Newest}.";
+        if (await ctx.RejectIf(!isValid, 400, usage).ConfigureAwait(false)) return;
         var outcome = await ctx.Node.Execute(new FinalizeRequest(level)).ConfigureAwait(false);
         var response = outcome switch
         {
@@ -38,8 +35,6 @@ internal static class UpgradeEndpoint
         json.WriteNumber("protocol_level", FormatLevel.Newest);
         json.WriteNumber("protocol_level_in_use", inUse);
         json.WriteString("rollback_to", Upgrades.RollbackTarget(inUse));
-        json.WriteStartArray("waiting_features");
-        foreach (var feature in Upgrades.WaitingFeatures(inUse)) json.WriteStringValue(feature);
-        json.WriteEndArray();
+        json.WriteStrings("waiting_features", Upgrades.WaitingFeatures(inUse));
     });
 }

@@ -19,12 +19,8 @@ internal static class VersionsEndpoint
     public static async Task Read(HttpRequestContext ctx)
     {
         if (await ReadBody(ctx).ConfigureAwait(false) is not { } body) return;
-        if (VersionsWireFormat.DecodeReadRequest(body, out var queries) is { } error)
-        {
-            await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
-            return;
-        }
-
+        var error = VersionsWireFormat.DecodeReadRequest(body, out var queries);
+        if (await ctx.RejectIf(error).ConfigureAwait(false)) return;
         var changes = new List<(int Index, KeyReadResult Result)>();
         var (processed, bytes) = (0, 0L);
         var withTombstones = ctx.Target.Query("tombstones") == "true";
@@ -44,7 +40,7 @@ internal static class VersionsEndpoint
             processed += batch.Count;
         }
 
-        var to = VersionsWireFormat.BeginResponse(processed);
+        var to = VersionsWireFormat.Begin(processed);
         foreach (var (index, result) in changes) VersionsWireFormat.AddResult(to, index, result);
         await HttpResponses.Bytes(ctx.Http, 200, VersionsWireFormat.ContentType, to.ToArray()).ConfigureAwait(false);
     }
@@ -52,12 +48,8 @@ internal static class VersionsEndpoint
     public static async Task Merge(HttpRequestContext ctx)
     {
         if (await ReadBody(ctx).ConfigureAwait(false) is not { } body) return;
-        if (VersionsWireFormat.DecodeMergeRequest(body, out var versions) is { } error)
-        {
-            await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
-            return;
-        }
-
+        var error = VersionsWireFormat.DecodeMergeRequest(body, out var versions);
+        if (await ctx.RejectIf(error).ConfigureAwait(false)) return;
         var rejected = new List<(int Index, Outcome Outcome)>();
         for (var at = 0; at < versions.Count; at += BatchSize)
         {
@@ -97,12 +89,9 @@ internal static class VersionsEndpoint
     // Prevents CSRF: a browser cannot send this content type cross-origin without a preflight.
     public static async Task<byte[]?> ReadBody(HttpRequestContext ctx)
     {
-        if (ctx.Request.ContentType != VersionsWireFormat.ContentType)
-        {
-            await HttpResponses.Text(ctx, 415, $"Content-Type must be {VersionsWireFormat.ContentType}. See 'dynamo copy --help'.").ConfigureAwait(false);
-            return null;
-        }
-
+        const string wrongType = $"Content-Type must be {VersionsWireFormat.ContentType}. See 'dynamo copy --help'.";
+        var isOtherType = ctx.Request.ContentType != VersionsWireFormat.ContentType;
+        if (await ctx.RejectIf(isOtherType, 415, wrongType).ConfigureAwait(false)) return null;
         return await BodyReader.ReadOrReject(ctx, VersionsWireFormat.MaxBytes).ConfigureAwait(false);
     }
 }

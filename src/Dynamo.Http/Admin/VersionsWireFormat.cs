@@ -112,8 +112,6 @@ internal static class VersionsWireFormat
         return from.Error is { } message ? DynamoError.Invalid(message) : null;
     }
 
-    public static WireWriter BeginResponse(int processed) => Begin(processed);
-
     public static void AddResult(WireWriter to, int index, KeyReadResult result)
     {
         to.Count(index);
@@ -158,7 +156,8 @@ internal static class VersionsWireFormat
         return from.Failed ? null : changes;
     }
 
-    private static WireWriter Begin(int count)
+    /// <summary>Begins a body with its number of keys, which in a response are those processed.</summary>
+    public static WireWriter Begin(int count)
     {
         var to = new WireWriter();
         to.Byte(Format);

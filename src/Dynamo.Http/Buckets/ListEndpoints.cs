@@ -32,20 +32,13 @@ internal static class ListEndpoints
         return ctx.Target.Query("keys") switch
         {
             "true" or "stream" => List(ctx, ctx.Bucket, "keys", ctx.Target.Query("keys")!, props, propsFirst: true),
-            _ => HttpResponses.JsonObject(ctx, json =>
-            {
-                if (props is not null) PropertiesEndpoint.Write(json, ctx.Bucket, props);
-            }),
+            _ => HttpResponses.JsonObject(ctx, json => WriteProperties(json, ctx.Bucket, props)),
         };
     }
 
     private static async Task List(HttpRequestContext ctx, string? bucket, string field, string mode, BucketProperties? props, bool propsFirst = false)
     {
-        if (OperationQuery.ParseTimeout(ctx.Target, out var timeout) is { } error)
-        {
-            await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
-            return;
-        }
+        if (await ctx.RejectIf(OperationQuery.ParseTimeout(ctx.Target, out var timeout)).ConfigureAwait(false)) return;
 
         // Listing is expensive, and HEAD needs no results.
         if (ctx.IsMethod("HEAD"))
@@ -67,23 +60,17 @@ internal static class ListEndpoints
         var body = new ArrayBufferWriter<byte>(1024);
         var json = HttpResponses.JsonWriter(body);
         await using var end = json.ConfigureAwait(false);
-        Begin(json, ctx.Bucket, field, props);
+        var tooLarge = $"The list is too large to buffer; use {field}=stream.";
+        json.WriteStartObject();
+        WriteProperties(json, ctx.Bucket, props);
+        json.WriteStartArray(field);
         await foreach (var page in pages.WithCancellation(ctx.Aborted))
         {
-            if (page is not Listing listing)
-            {
-                await HttpResponses.Failure(ctx, page).ConfigureAwait(false);
-                return;
-            }
-
+            if (await ctx.Expect<Listing>(page).ConfigureAwait(false) is not { } listing) return;
             foreach (var name in listing.Names) json.WriteStringValue(FormatName(field, name.Span));
             json.Flush();
-            if (!reservation.TryGrow(body.WrittenCount))
-            {
-                await HttpResponses.Text(ctx, 503, $"The list is too large to buffer; use {field}=stream.").ConfigureAwait(false);
+            if (await ctx.RejectIf(!reservation.TryGrow(body.WrittenCount), 503, tooLarge).ConfigureAwait(false))
                 return;
-            }
-
             if (listing.Last) break;
         }
 
@@ -106,11 +93,12 @@ internal static class ListEndpoints
             }
 
             if (!hasStarted) ctx.Response.ContentType = "application/json";
-            if (!hasStarted && propsFirst) await SendJsonChunk(ctx, json => Write(json, ctx.Bucket, null, [], props)).ConfigureAwait(false);
+            if (!hasStarted && propsFirst)
+                await SendJsonChunk(ctx, json => WriteProperties(json, ctx.Bucket, props)).ConfigureAwait(false);
             hasStarted = true;
             if (page is not Listing listing)
             {
-                await SendJsonChunk(ctx, json => WriteError(json, page.Message)).ConfigureAwait(false);
+                await SendJsonChunk(ctx, json => json.WriteString("error", page.Message)).ConfigureAwait(false);
                 return;
             }
 
@@ -122,42 +110,24 @@ internal static class ListEndpoints
     private static async Task<bool> SendNames(HttpRequestContext ctx, string field, ImmutableArray<ReadOnlyMemory<byte>> names)
     {
         foreach (var part in ChunkedWriter.SplitPage(names, static name => name.Length))
-            if (!await SendJsonChunk(ctx, json => Write(json, ctx.Bucket, field, part, null)).ConfigureAwait(false)) return false;
+        {
+            var texts = part.Select(name => FormatName(field, name.Span));
+            if (!await SendJsonChunk(ctx, json => json.WriteStrings(field, texts)).ConfigureAwait(false)) return false;
+        }
+
         return true;
     }
 
     // Clients parse one object per HTTP chunk, hence a single write. Returns false if the client is gone.
     private static Task<bool> SendJsonChunk(HttpRequestContext ctx, Action<Utf8JsonWriter> write) =>
-        ChunkedWriter.SendChunk(ctx, HttpResponses.JsonBytes(write));
+        ChunkedWriter.SendChunk(ctx, JsonObjects.Write(write));
 
-    private static void Write(
-        Utf8JsonWriter json, string bucket, string? field, IEnumerable<ReadOnlyMemory<byte>> names, BucketProperties? props)
+    private static void WriteProperties(Utf8JsonWriter json, string bucket, BucketProperties? props)
     {
-        Begin(json, bucket, field, props);
-        if (field is not null)
-        {
-            foreach (var name in names) json.WriteStringValue(FormatName(field, name.Span));
-            json.WriteEndArray();
-        }
-
-        json.WriteEndObject();
+        if (props is not null) PropertiesEndpoint.Write(json, bucket, props);
     }
 
     // Bucket names are always text; keys may need escaping.
     private static string FormatName(string field, ReadOnlySpan<byte> name) =>
         field == "buckets" ? Encoding.UTF8.GetString(name) : KeyText.Of(name);
-
-    private static void Begin(Utf8JsonWriter json, string bucket, string? field, BucketProperties? props)
-    {
-        json.WriteStartObject();
-        if (props is not null) PropertiesEndpoint.Write(json, bucket, props);
-        if (field is not null) json.WriteStartArray(field);
-    }
-
-    private static void WriteError(Utf8JsonWriter json, string message)
-    {
-        json.WriteStartObject();
-        json.WriteString("error", message);
-        json.WriteEndObject();
-    }
 }

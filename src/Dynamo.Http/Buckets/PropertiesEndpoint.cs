@@ -38,13 +38,8 @@ internal static class PropertiesEndpoint
     /// <summary>Reads a body with a JSON content type. Returns null if an error response has been sent.</summary>
     public static async Task<byte[]?> ReadBody(HttpRequestContext ctx)
     {
-        if (!MediaTypeHeaderValue.TryParse(ctx.Request.ContentType, out var type)
-            || !type.MediaType.Equals("application/json", StringComparison.OrdinalIgnoreCase))
-        {
-            await HttpResponses.Text(ctx, 415, "Properties must have Content-Type application/json.").ConfigureAwait(false);
-            return null;
-        }
-
+        const string notJson = "Properties must have Content-Type application/json.";
+        if (await ctx.RejectIf(!IsJson(ctx), 415, notJson).ConfigureAwait(false)) return null;
         return await BodyReader.ReadOrReject(ctx, MaxBytes, $"The properties have more than {MaxBytes} bytes.")
             .ConfigureAwait(false);
     }
@@ -98,30 +93,21 @@ internal static class PropertiesEndpoint
     public static DynamoError? ParseUpdate(
         ReadOnlyMemory<byte> body, BucketProperties properties, out BucketProperties changed)
     {
-        changed = properties;
-        try
+        var error = JsonObjects.Read(body, Usage, '\n', root =>
         {
-            using var document = BodyReader.ParseJson(body);
-            if (document.RootElement.ValueKind != JsonValueKind.Object
-                || document.RootElement.EnumerateObject().FirstOrDefault(static p => p.Name.Equals("props", StringComparison.OrdinalIgnoreCase)) is not
-                { Value.ValueKind: JsonValueKind.Object } props) return DynamoError.Invalid(Usage);
+            var props = root.EnumerateObject()
+                .FirstOrDefault(static p => p.Name.Equals("props", StringComparison.OrdinalIgnoreCase));
+            if (props.Value.ValueKind != JsonValueKind.Object) return DynamoError.Invalid(Usage);
             foreach (var property in props.Value.EnumerateObject())
-                if (Apply(property, ref changed) is { } error) return error;
+                if (Apply(property, ref properties) is { } invalid) return invalid;
             var setsReplicate = props.Value.EnumerateObject()
                 .Any(static p => PropertyNames.Find(p.Name) == "replicate");
-            return changed is { Consistent: true, Replicate: true } && setsReplicate
+            return properties is { Consistent: true, Replicate: true } && setsReplicate
                 ? DynamoError.Invalid("A consistent bucket type is never replicated, so replicate cannot be true.")
                 : null;
-        }
-        catch (JsonException ex)
-        {
-            return DynamoError.Invalid($"{Usage}\n{BodyReader.DescribeJsonError(body, ex)}");
-        }
-        catch (InvalidOperationException)
-        {
-            // A name or string contains an unpaired surrogate.
-            return DynamoError.Invalid(Usage);
-        }
+        });
+        changed = properties;
+        return error;
     }
 
     /// <summary>Accepts precisions from 4 up to the fixed one, which is at least as accurate as requested.</summary>
@@ -230,4 +216,8 @@ internal static class PropertiesEndpoint
         return decimal.TryParse(text, styles, CultureInfo.InvariantCulture, out var number)
             && number == decimal.Truncate(number) && Math.Abs(number) <= int.MaxValue ? (int)number : null;
     }
+
+    public static bool IsJson(HttpRequestContext ctx) =>
+        MediaTypeHeaderValue.TryParse(ctx.Request.ContentType, out var type)
+        && type.MediaType.Equals("application/json", StringComparison.OrdinalIgnoreCase);
 }

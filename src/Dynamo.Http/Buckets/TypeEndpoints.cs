@@ -55,12 +55,7 @@ internal static class TypeEndpoints
     public static async Task Change(HttpRequestContext ctx)
     {
         if (await PropertiesEndpoint.ReadBody(ctx).ConfigureAwait(false) is not { } body) return;
-        if (Read(body, out var name, out var hasProperties) is { } error)
-        {
-            await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
-            return;
-        }
-
+        if (await ctx.RejectIf(Read(body, out var name, out var hasProperties)).ConfigureAwait(false)) return;
         var existing = Find(ctx, name);
         var update = hasProperties ? body : null;
         var response = ctx.Target.Segments[^1] switch
@@ -87,11 +82,7 @@ internal static class TypeEndpoints
     private static async Task CreateIfMissing(HttpRequestContext ctx, string type, byte[]? body)
     {
         var properties = BucketProperties.Standard;
-        if (Parse(type, body, ref properties) is { } error)
-        {
-            await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
-            return;
-        }
+        if (await ctx.RejectIf(Parse(type, body, ref properties)).ConfigureAwait(false)) return;
 
         // The route has already required administer permission.
         var request = new BucketAdminRequest(AdminAction.CreateType, TypedBucket.OfType(type), properties) { Denial = null };
@@ -103,26 +94,12 @@ internal static class TypeEndpoints
 
     private static async Task AcceptLoss(HttpRequestContext ctx, BucketType type, bool onlyWaits)
     {
-        if (!type.Properties.Consistent)
-        {
-            await HttpResponses.Text(ctx, 409, $"{type.Name} is not a consistent bucket type.").ConfigureAwait(false);
-            return;
-        }
-
-        if (OperationQuery.ParseTimeout(ctx.Target, out var timeout) is { } error)
-        {
-            await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
-            return;
-        }
-
+        var notConsistent = $"{type.Name} is not a consistent bucket type.";
+        if (await ctx.RejectIf(!type.Properties.Consistent, 409, notConsistent).ConfigureAwait(false)) return;
+        if (await ctx.RejectIf(OperationQuery.ParseTimeout(ctx.Target, out var timeout)).ConfigureAwait(false)) return;
         var request = new AcceptLossRequest(type.Name, timeout ?? AcceptLossTimeout, onlyWaits);
         var outcome = await ctx.Node.Execute(request).ConfigureAwait(false);
-        if (outcome is BadRequest)
-        {
-            await HttpResponses.Text(ctx, 409, outcome.Message).ConfigureAwait(false);
-            return;
-        }
-
+        if (await ctx.RejectIf(outcome is BadRequest, 409, outcome.Message).ConfigureAwait(false)) return;
         if (outcome is NotReady { MergingPartitions: > 0 and var merging })
             ctx.Response.Headers[MergingHeader] = $"{merging}";
         List<string> recovered = [];
@@ -161,29 +138,21 @@ internal static class TypeEndpoints
 
     private static DynamoError? Read(byte[] body, out string type, out bool hasProperties)
     {
-        (type, hasProperties) = ("", false);
-        try
+        var (name, hasProps) = ("", false);
+        var error = JsonObjects.Read(body, Usage, '\n', root =>
         {
-            using var document = BodyReader.ParseJson(body);
-            if (document.RootElement.ValueKind != JsonValueKind.Object) return DynamoError.Invalid(Usage);
-            foreach (var property in document.RootElement.EnumerateObject())
+            foreach (var property in root.EnumerateObject())
             {
-                if (property is { Name: "type", Value.ValueKind: JsonValueKind.String }) type = property.Value.GetString()!;
-                else if (property.Name == "props") hasProperties = true;
+                if (property is { Name: "type", Value.ValueKind: JsonValueKind.String })
+                    name = property.Value.GetString()!;
+                else if (property.Name == "props") hasProps = true;
                 else return DynamoError.Invalid(Usage);
             }
 
-            return type.Length == 0 ? DynamoError.Invalid(Usage) : null;
-        }
-        catch (JsonException ex)
-        {
-            return DynamoError.Invalid($"{Usage}\n{BodyReader.DescribeJsonError(body, ex)}");
-        }
-        catch (InvalidOperationException)
-        {
-            // A name or string contains an unpaired surrogate.
-            return DynamoError.Invalid(Usage);
-        }
+            return name.Length == 0 ? DynamoError.Invalid(Usage) : null;
+        });
+        (type, hasProperties) = (name, hasProps);
+        return error;
     }
 
     // Riak's write_once promises different semantics, so ignoring it would mislead the caller.

@@ -15,12 +15,7 @@ internal static class CounterEndpoint
 
     public static async Task Get(HttpRequestContext ctx)
     {
-        if (Validate(ctx, out var query) is { } rejection)
-        {
-            await rejection.ConfigureAwait(false);
-            return;
-        }
-
+        if (await RejectInvalid(ctx, out var query).ConfigureAwait(false)) return;
         var outcome = await ctx.Node.Execute(new GetRequest(ctx.Key, query.Get)).ConfigureAwait(false);
         await (outcome is not Found found ? HttpResponses.Failure(ctx, outcome)
             : Counter.ValueOf(found.Siblings) is { } value ? WriteValue(ctx, value)
@@ -29,12 +24,7 @@ internal static class CounterEndpoint
 
     public static async Task Add(HttpRequestContext ctx)
     {
-        if (Validate(ctx, out var query) is { } rejection)
-        {
-            await rejection.ConfigureAwait(false);
-            return;
-        }
-
+        if (await RejectInvalid(ctx, out var query).ConfigureAwait(false)) return;
         if (await BodyReader.Read(ctx.Request, MaxBodyBytes, ctx.Aborted).ConfigureAwait(false) is not { } body || !TryRead(body, out var delta))
         {
             await HttpResponses.Text(
@@ -52,12 +42,12 @@ internal static class CounterEndpoint
     }
 
     // Rejects last-write-wins buckets, where a read would return only one of the counter's entries.
-    private static Task? Validate(HttpRequestContext ctx, out OperationQuery query)
+    private static ValueTask<bool> RejectInvalid(HttpRequestContext ctx, out OperationQuery query)
     {
         var bucket = ctx.Node.Properties(ctx.Bucket);
         var error = OperationQuery.ParseWrite(ctx.Target, bucket, out query);
-        if (error is not null) return HttpResponses.Error(ctx, 400, error);
-        return bucket.IsLastWriteWins ? HttpResponses.Text(ctx, 409, IncrementRequest.NeedsSiblings) : null;
+        if (error is not null) return ctx.RejectIf(error);
+        return ctx.RejectIf(bucket.IsLastWriteWins, 409, IncrementRequest.NeedsSiblings);
     }
 
     private static bool TryRead(byte[] body, out long delta) => long.TryParse(

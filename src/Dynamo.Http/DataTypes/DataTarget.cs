@@ -4,25 +4,15 @@ namespace Dynamo.Http;
 
 /// <summary>The CRDT that an HTTP or Protocol Buffers request addresses, and its operations.</summary>
 /// <remarks>A top-level counter is stored under the plain key; other CRDTs use a separate data key.</remarks>
-internal sealed class DataTarget
+internal sealed class DataTarget(INodePort node, Key plainKey, Key dataKey, DataKind? dataType, bool mayHavePlainValue)
 {
-    private readonly INodePort _node;
-    private readonly Key _plain, _data;
+    private readonly Key _plain = plainKey, _data = dataKey;
 
     // In a bucket with a datatype, a plain put stores its value next to the CRDT, under the same name.
-    private readonly bool _mayHavePlainValue;
-
-    private DataTarget(INodePort node, Key plain, Key data, DataKind? kind, bool mayHavePlainValue)
-    {
-        _node = node;
-        _plain = plain;
-        _data = data;
-        _mayHavePlainValue = mayHavePlainValue;
-        Kind = kind;
-    }
+    private readonly bool _mayHavePlainValue = mayHavePlainValue;
 
     /// <summary>The bucket's datatype, or null if each key may have any type.</summary>
-    public DataKind? Kind { get; }
+    public DataKind? Kind => dataType;
 
     /// <summary>Creates the target for a key.</summary>
     public static DynamoError? Resolve(INodePort node, Key key, out DataTarget target)
@@ -38,18 +28,18 @@ internal sealed class DataTarget
     /// Narrows the target to one type if the bucket has no datatype. In such a bucket, a set and a map with the same
     /// name are distinct.
     /// </summary>
-    public DataTarget OfKind(DataKind kind) => Kind is null ? new DataTarget(_node, _plain, _data, kind, false) : this;
+    public DataTarget OfKind(DataKind kind) => Kind is null ? new DataTarget(node, _plain, _data, kind, false) : this;
 
     public async Task<DataTypeResult> Read(GetOptions options)
     {
         if (Kind != DataKind.Counter)
         {
-            var outcome = await _node.Execute(new GetRequest(_data, options)).ConfigureAwait(false);
+            var outcome = await node.Execute(new GetRequest(_data, options)).ConfigureAwait(false);
             if (outcome is Found found) return DataTypeResult.Of(found.Siblings, Kind, found.Context);
             if (outcome is not NotFound || Kind is not null) return new DataTypeResult(outcome);
         }
 
-        var plain = await _node.Execute(new GetRequest(_plain, options)).ConfigureAwait(false);
+        var plain = await node.Execute(new GetRequest(_plain, options)).ConfigureAwait(false);
         return plain is not Found { Siblings: var entries } ? new DataTypeResult(plain)
             : Counter.ValueOf(entries) is { } number ? new DataTypeResult(plain, DataValue.Plain(DataKind.Counter, number))
             : new DataTypeResult(NotFound.Nothing);
@@ -61,7 +51,8 @@ internal sealed class DataTarget
         var kind = Kind ?? DataKind.Set;
         if (kind is not (DataKind.Set or DataKind.GrowOnlySet))
             return new DataTypeResult(new BadRequest($"A {DataKinds.NameOf(kind)} has no elements to look for."));
-        var outcome = await _node.Execute(new GetRequest(_data.At(DataPath.Root(kind).Of(element, out _)), options)).ConfigureAwait(false);
+        var outcome = await node.Execute(new GetRequest(_data.At(DataPath.Root(kind).Of(element, out _)), options))
+            .ConfigureAwait(false);
         return outcome is Found found ? DataTypeResult.Of(found.Siblings, kind, default) : new DataTypeResult(outcome);
     }
 
@@ -78,7 +69,7 @@ internal sealed class DataTarget
     {
         ClientRequest request = operation.Update is { } update
             ? update.ToRequest(_data, context, options) : new IncrementRequest(_plain, operation.Delta, options);
-        var outcome = await _node.Execute(request).ConfigureAwait(false);
+        var outcome = await node.Execute(request).ConfigureAwait(false);
         if (outcome is not Stored stored || !options.ReturnBody) return new DataTypeResult(outcome);
         return operation.Update is null
             ? new DataTypeResult(outcome, DataValue.Plain(DataKind.Counter, Counter.ValueOf(stored.Siblings) ?? 0))
@@ -91,14 +82,14 @@ internal sealed class DataTarget
         var outcome = await DeleteData(context, get, put).ConfigureAwait(false);
         // A context belongs to either the CRDT or the plain value, never to both.
         if (!_mayHavePlainValue || (outcome is not (BadContext or NotFound) && !(outcome is Stored && context.IsEmpty))) return outcome;
-        var plain = await _node.Execute(new DeleteRequest(_plain, context, put, get)).ConfigureAwait(false);
+        var plain = await node.Execute(new DeleteRequest(_plain, context, put, get)).ConfigureAwait(false);
         return plain is NotFound || (plain is BadContext && outcome is NotFound) ? outcome : plain;
     }
 
     private async Task<Outcome> DeleteData(ReadOnlyMemory<byte> context, GetOptions get, PutOptions put)
     {
         var seen = await Read(get).ConfigureAwait(false);
-        return seen.Value is not { Kind: var kind } ? seen.Outcome : await _node.Execute(kind == DataKind.Counter
+        return seen.Value is not { Kind: var kind } ? seen.Outcome : await node.Execute(kind == DataKind.Counter
             ? new DeleteRequest(_plain, context, put, get)
             : new DataUpdate(kind).Remove(DataPath.Root(kind)).ToRequest(_data, context, put)).ConfigureAwait(false);
     }

@@ -9,18 +9,13 @@ internal static class DataTypeEndpoint
 {
     public static async Task Get(HttpRequestContext ctx)
     {
-        if (Validate(ctx, out var target, out var query) is { } rejection)
-        {
-            await rejection.ConfigureAwait(false);
-            return;
-        }
-
+        if (await ctx.RejectIf(Validate(ctx, out var target, out var query)).ConfigureAwait(false)) return;
         var result = ctx.Target.Query("element") is { } element
             ? await target.Find(KeyText.Bytes(Encoding.UTF8.GetBytes(element)), query.Get).ConfigureAwait(false)
                 : await target.Read(query.Get).ConfigureAwait(false);
         await (result.Value is not null ? WriteResult(ctx, result)
             : result.Outcome is not NotFound ? Failure(ctx, result.Outcome)
-            : HttpResponses.Json(ctx, json => WriteMissing(json, target.Kind), 404)).ConfigureAwait(false);
+            : HttpResponses.JsonObject(ctx, json => WriteMissing(json, target.Kind), 404)).ConfigureAwait(false);
     }
 
     public static Task Update(HttpRequestContext ctx) => Update(ctx, created: false);
@@ -34,23 +29,13 @@ internal static class DataTypeEndpoint
 
     public static async Task Delete(HttpRequestContext ctx)
     {
-        if (Validate(ctx, out var target, out var query) is { } rejection)
-        {
-            await rejection.ConfigureAwait(false);
-            return;
-        }
-
+        if (await ctx.RejectIf(Validate(ctx, out var target, out var query)).ConfigureAwait(false)) return;
         var limit = ctx.Options.MaxValueBytes + Base64Length(DataContext.MaxTokenBytes);
         const string tooLarge = "The body is larger than the maximum context size.";
         if (await BodyReader.ReadOrReject(ctx, limit, tooLarge).ConfigureAwait(false) is not { } body) return;
 
         var (error, context) = ReadContext(ctx, body);
-        if (error is not null)
-        {
-            await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
-            return;
-        }
-
+        if (await ctx.RejectIf(error).ConfigureAwait(false)) return;
         query = query.ForDelete(ctx.Node.Properties(ctx.Bucket));
         var outcome = await target.Delete(context, query.Get, query.Put).ConfigureAwait(false);
         await (outcome is Stored ? HttpResponses.Success(ctx, "application/json") : Failure(ctx, outcome)).ConfigureAwait(false);
@@ -58,34 +43,17 @@ internal static class DataTypeEndpoint
 
     private static async Task Update(HttpRequestContext ctx, bool created)
     {
-        if (Validate(ctx, out var target, out var query) is { } rejection)
-        {
-            await rejection.ConfigureAwait(false);
-            return;
-        }
+        if (await ctx.RejectIf(Validate(ctx, out var target, out var query)).ConfigureAwait(false)) return;
 
         // The context of a large set can be much longer than the operation, so it does not count toward the limit.
         var limit = ctx.Options.MaxValueBytes;
         var maxBodyBytes = limit + Base64Length(DataContext.MaxTokenBytes);
-        if (await BodyReader.Read(ctx.Request, maxBodyBytes, ctx.Aborted).ConfigureAwait(false) is not { } body)
-        {
-            await HttpResponses.Text(ctx, 413, $"The update exceeds the limit of {limit} bytes.").ConfigureAwait(false);
-            return;
-        }
-
+        var tooLarge = $"The update exceeds the limit of {limit} bytes.";
+        if (await BodyReader.ReadOrReject(ctx, maxBodyBytes, tooLarge).ConfigureAwait(false) is not { } body) return;
         var (error, operation, context) = await Read(target, query, body).ConfigureAwait(false);
-        if (error is null && body.Length - Base64Length(context.Length) > limit)
-        {
-            await HttpResponses.Text(ctx, 413, $"The update exceeds the limit of {limit} bytes.").ConfigureAwait(false);
-            return;
-        }
-
-        if (error is not null)
-        {
-            await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
-            return;
-        }
-
+        var isTooLarge = error is null && body.Length - Base64Length(context.Length) > limit;
+        if (await ctx.RejectIf(isTooLarge, 413, tooLarge).ConfigureAwait(false)) return;
+        if (await ctx.RejectIf(error).ConfigureAwait(false)) return;
         var result = await target.Update(operation, context, query.Put).ConfigureAwait(false);
         if (result.Outcome is not Stored)
         {
@@ -161,14 +129,13 @@ internal static class DataTypeEndpoint
         static (DynamoError?, DataOperation, byte[]) Invalid(string text) => (DynamoError.Invalid(text), default, []);
     }
 
-    // Returns the task that sends the error response, or null if the request is valid.
-    private static Task? Validate(HttpRequestContext ctx, out DataTarget target, out OperationQuery query)
+    private static DynamoError? Validate(HttpRequestContext ctx, out DataTarget target, out OperationQuery query)
     {
         target = null!;
         var error = OperationQuery.ParseWrite(ctx.Target, ctx.Node.Properties(ctx.Bucket), out query);
         error ??= DataTarget.Resolve(ctx.Node, ctx.Key, out target);
         if (error is null && DataKinds.TryParse(ctx.Target.Query("type"), out var kind)) target = target.OfKind(kind);
-        return error is not null ? HttpResponses.Error(ctx, 400, error) : null;
+        return error;
     }
 
     private static Task WriteResult(HttpRequestContext ctx, DataTypeResult result, int status = 200)
@@ -180,10 +147,8 @@ internal static class DataTypeEndpoint
 
     private static void WriteMissing(Utf8JsonWriter json, DataKind? kind)
     {
-        json.WriteStartObject();
         if (kind is { } known) json.WriteString("type", DataKinds.NameOf(known));
         json.WriteString("error", "notfound");
-        json.WriteEndObject();
     }
 
     private static Task Failure(HttpRequestContext ctx, Outcome outcome) =>

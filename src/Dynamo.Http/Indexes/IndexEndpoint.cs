@@ -14,11 +14,7 @@ internal static class IndexEndpoint
 {
     public static async Task Get(HttpRequestContext ctx)
     {
-        if (Read(ctx, out var query, out var isStreamed) is { } error)
-        {
-            await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
-            return;
-        }
+        if (await ctx.RejectIf(Read(ctx, out var query, out var isStreamed)).ConfigureAwait(false)) return;
 
         // HEAD needs no results, so skip the query.
         if (ctx.IsMethod("HEAD")) ctx.Response.ContentType = "application/json";
@@ -75,20 +71,12 @@ internal static class IndexEndpoint
         var (count, last) = (0L, default(IndexPlace));
         await foreach (var page in query.Pages(ctx.Node, ctx.Aborted).ConfigureAwait(false))
         {
-            if (page is not Matches matches)
-            {
-                await HttpResponses.Failure(ctx, page).ConfigureAwait(false);
-                return;
-            }
-
+            if (await ctx.Expect<Matches>(page).ConfigureAwait(false) is not { } matches) return;
             foreach (var match in matches.Places) Write(json, query, match);
             json.Flush();
-            if (!reservation.TryGrow(body.WrittenCount))
-            {
-                await HttpResponses.Text(ctx, 503, "The result is too large to buffer; use stream=true or max_results.").ConfigureAwait(false);
+            const string tooLarge = "The result is too large to buffer; use stream=true or max_results.";
+            if (await ctx.RejectIf(!reservation.TryGrow(body.WrittenCount), 503, tooLarge).ConfigureAwait(false))
                 return;
-            }
-
             if (matches.Places.Length > 0) (count, last) = (count + matches.Places.Length, matches.Places[^1]);
         }
 
@@ -143,12 +131,7 @@ internal static class IndexEndpoint
     // Clients expect one part per HTTP chunk, hence a single write. Returns false if the client is gone.
     private static Task<bool> SendPart(HttpRequestContext ctx, string boundary, Action<Utf8JsonWriter> write)
     {
-        var json = HttpResponses.JsonBytes(to =>
-        {
-            to.WriteStartObject();
-            write(to);
-            to.WriteEndObject();
-        });
+        var json = JsonObjects.Write(write);
         return ChunkedWriter.SendChunk(ctx, (byte[])[.. Encoding.ASCII.GetBytes($"\r\n--{boundary}\r\nContent-Type: application/json\r\n\r\n"), .. json.Span]);
     }
 

@@ -4,16 +4,10 @@ using System.Runtime.CompilerServices;
 namespace Dynamo.Http;
 
 /// <summary>A secondary index query, shared by the HTTP and Protocol Buffers APIs.</summary>
-internal sealed record IndexQuery
+/// <param name="Range">The term range and the position to resume after.</param>
+/// <param name="IsRange">Whether this is a range query rather than an exact match.</param>
+internal sealed record IndexQuery(IndexRange Range, bool IsRange)
 {
-    private IndexQuery(IndexRange range, bool isRange) => (Range, IsRange) = (range, isRange);
-
-    /// <summary>The term range and the position to resume after.</summary>
-    public IndexRange Range { get; private init; }
-
-    /// <summary>Whether this is a range query rather than an exact match.</summary>
-    public bool IsRange { get; }
-
     /// <summary>A regular expression for terms; "" for none.</summary>
     public string Pattern { get; private init; } = "";
 

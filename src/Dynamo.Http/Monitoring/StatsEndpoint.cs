@@ -23,14 +23,14 @@ internal static class StatsEndpoint
         }
 
         var (status, reading) = (await ctx.Node.Status().ConfigureAwait(false), ctx.Node.Reading());
-        var body = HttpResponses.JsonBytes(json => Write(json, ctx.Node, status, reading, window.Oldest()), indented: type == "text/plain");
+        var body = JsonObjects.Write(
+            json => Write(json, ctx.Node, status, reading, window.Oldest()), indented: type == "text/plain");
         ctx.Response.Headers.Vary = "Accept";
         await HttpResponses.Bytes(ctx.Http, 200, type, body).ConfigureAwait(false);
     }
 
     private static void Write(Utf8JsonWriter json, INodePort node, NodeStatus status, NodeReading reading, NodeReading? before)
     {
-        json.WriteStartObject();
         var counters = Counters(reading);
         foreach (var (name, count) in counters) json.WriteNumber(name, count);
         foreach (var (name, count) in MinuteWindow.Increases(counters, before is null ? null : Counters(before)))
@@ -46,10 +46,8 @@ internal static class StatsEndpoint
         json.WriteString("riak_kv_version", RiakVersion);
         json.WriteString("riak_core_version", RiakVersion);
         json.WriteString("nodename", node.Self.Name);
-        json.WriteStartArray("connected_nodes");
-        foreach (var other in status.Nodes)
-            if (other.Reachable && other.Node != node.Self) json.WriteStringValue(other.Node.Name);
-        json.WriteEndArray();
+        var connected = status.Nodes.Where(other => other.Reachable && other.Node != node.Self);
+        json.WriteStrings("connected_nodes", connected.Select(static other => other.Node.Name));
         json.WriteStrings("ring_members", node.Ring.Nodes.ToArray().Select(static member => member.Name));
         json.WriteNumber("ring_num_partitions", node.Ring.PartitionCount);
         json.WriteNumber("ring_creation_size", node.Founding.PartitionCount);
@@ -81,7 +79,6 @@ internal static class StatsEndpoint
         json.WriteNumber("storage_row_cache_bytes", reading.Store.RowCacheBytes);
         json.WriteNumber("storage_disk_bytes", reading.Store.DiskBytes);
         if (reading.Store.FreeBytes is { } free) json.WriteNumber("storage_disk_free_bytes", free);
-        json.WriteEndObject();
     }
 
     // Adds Riak's per-operation counters, derived from the request histograms, and the peer connection counters.

@@ -5,19 +5,13 @@ namespace Dynamo.Http;
 
 /// <summary>A request's conditional headers, evaluated in the order of RFC 9110, section 13.2.2.</summary>
 /// <remarks>In an ordinary bucket they are advisory: two writers may both pass and leave siblings.</remarks>
-internal sealed record Preconditions
+internal sealed class Preconditions(IHeaderDictionary headers)
 {
-    private readonly string _ifMatch, _ifNoneMatch;
-    private readonly DateTimeOffset? _ifModifiedSince, _ifUnmodifiedSince;
+    private readonly string _ifMatch = headers.IfMatch.ToString(), _ifNoneMatch = headers.IfNoneMatch.ToString();
 
-    /// <summary>Parses the headers, ignoring invalid dates as the RFC requires.</summary>
-    public Preconditions(IHeaderDictionary headers)
-    {
-        _ifMatch = headers.IfMatch.ToString();
-        _ifNoneMatch = headers.IfNoneMatch.ToString();
-        _ifModifiedSince = Date(headers.IfModifiedSince);
-        _ifUnmodifiedSince = Date(headers.IfUnmodifiedSince);
-    }
+    // Invalid dates are ignored, as the RFC requires.
+    private readonly DateTimeOffset? _ifModifiedSince = Date(headers.IfModifiedSince);
+    private readonly DateTimeOffset? _ifUnmodifiedSince = Date(headers.IfUnmodifiedSince);
 
     /// <summary>Whether a write must be preceded by a read.</summary>
     public bool AppliesToWrites => HasIfMatch || HasIfNoneMatch || _ifUnmodifiedSince is not null;

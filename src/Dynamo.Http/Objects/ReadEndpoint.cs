@@ -5,12 +5,8 @@ internal static class ReadEndpoint
 {
     public static async Task Get(HttpRequestContext ctx)
     {
-        if (OperationQuery.Parse(ctx.Target, ctx.Node.Properties(ctx.Bucket).NVal, out var query) is { } error)
-        {
-            await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
-            return;
-        }
-
+        var error = OperationQuery.Parse(ctx.Target, ctx.Node.Properties(ctx.Bucket).NVal, out var query);
+        if (await ctx.RejectIf(error).ConfigureAwait(false)) return;
         var outcome = await DataTarget.ReadValue(ctx.Node, ctx.Key, query.Get with { PlainContext = true }).ConfigureAwait(false);
         if (outcome is Found { Siblings: [var only] } && ctx.Node.Properties(ctx.Bucket).Consistent)
             ConsistentWrites.SetVersion(ctx, (long)only.Dot.Counter);

@@ -11,13 +11,11 @@ namespace Dynamo.Http;
 /// </code>
 /// This matches Riak's layout. Values are written directly from their buffers, without concatenation.
 /// </remarks>
-internal sealed class SiblingsBody
+internal sealed class SiblingsBody(string contentType)
 {
     private readonly List<ReadOnlyMemory<byte>> _pieces = [];
 
-    private SiblingsBody(string contentType) => ContentType = contentType;
-
-    public string ContentType { get; }
+    public string ContentType => contentType;
 
     public bool IsList { get; private init; }
 

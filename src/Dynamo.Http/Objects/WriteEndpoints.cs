@@ -20,12 +20,7 @@ internal static class WriteEndpoints
     {
         var error = ReadQuery(ctx, out var query, out var context)
             ?? ConditionSyntax.CheckContext(ctx.Request.Headers, context);
-        if (error is not null)
-        {
-            await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
-            return;
-        }
-
+        if (await ctx.RejectIf(error).ConfigureAwait(false)) return;
         var bucket = ctx.Node.Properties(ctx.Bucket);
         query = query.ForDelete(bucket);
         if (bucket.Consistent)
@@ -77,12 +72,7 @@ internal static class WriteEndpoints
             ttl = read;
         }
 
-        if (error is not null)
-        {
-            await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
-            return;
-        }
-
+        if (await ctx.RejectIf(error).ConfigureAwait(false)) return;
         var limit = ctx.Options.MaxValueBytes;
         if (await BodyReader.Read(ctx.Request, limit, ctx.Aborted).ConfigureAwait(false) is not { } body)
         {
@@ -165,12 +155,8 @@ internal static class WriteEndpoints
         var conditions = new Preconditions(ctx.Request.Headers);
         var hasIfNotModified = ctx.Request.Headers.ContainsKey(IfNotModified);
         if (!conditions.AppliesToWrites && !hasIfNotModified) return (true, context);
-        if (ReadContext(ctx.Request, IfNotModified, out var expected) is { } error)
-        {
-            await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
-            return (false, default);
-        }
-
+        var error = ReadContext(ctx.Request, IfNotModified, out var expected);
+        if (await ctx.RejectIf(error).ConfigureAwait(false)) return (false, default);
         var current = await CurrentKeyState.Read(ctx.Node, ctx.Key, query.Get).ConfigureAwait(false);
         if (current.Failure is not null)
         {
@@ -178,12 +164,9 @@ internal static class WriteEndpoints
             return (false, default);
         }
 
-        if (!conditions.AllowWrite(current.Etag, current.Modified))
-        {
-            await HttpResponses.Text(ctx, 412, "Precondition failed; nothing was stored.").ConfigureAwait(false);
+        var isAllowed = conditions.AllowWrite(current.Etag, current.Modified);
+        if (await ctx.RejectIf(!isAllowed, 412, "Precondition failed; nothing was stored.").ConfigureAwait(false))
             return (false, default);
-        }
-
         if (hasIfNotModified && !current.MatchesContext(expected))
         {
             await RejectModified(ctx).ConfigureAwait(false);

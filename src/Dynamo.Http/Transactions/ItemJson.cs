@@ -46,10 +46,5 @@ internal static class ItemJson
 
     /// <summary>Responds with a JSON object that may be large, at the pace at which the client reads it.</summary>
     public static Task Send(HttpRequestContext ctx, Action<Utf8JsonWriter> writeProperties) =>
-        ChunkedWriter.SendJson(ctx, HttpResponses.JsonBytes(json =>
-        {
-            json.WriteStartObject();
-            writeProperties(json);
-            json.WriteEndObject();
-        }));
+        ChunkedWriter.SendJson(ctx, JsonObjects.Write(writeProperties));
 }

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Text;
 using System.Text.Json;
 
@@ -24,12 +23,7 @@ internal static class WatchEndpoint
         // The first poll does not wait, so that the status code is sent at once.
         var request = new WatchRequest(ctx.Bucket, prefix, cursor, TimeSpan.Zero);
         var outcome = await ctx.Node.Execute(request).WaitAsync(ctx.Aborted).ConfigureAwait(false);
-        if (outcome is not WatchPage)
-        {
-            await HttpResponses.Failure(ctx, outcome).ConfigureAwait(false);
-            return;
-        }
-
+        if (await ctx.Expect<WatchPage>(outcome).ConfigureAwait(false) is null) return;
         ctx.Response.ContentType = ContentType;
         // Asks nginx and compatible proxies not to buffer the stream.
         ctx.Response.Headers["X-Accel-Buffering"] = "no";
@@ -75,16 +69,7 @@ internal static class WatchEndpoint
     // JSON escapes line breaks, so the data is always one line.
     private static ReadOnlyMemory<byte> Event(string name, string? id, Action<Utf8JsonWriter> writeProperties)
     {
-        var to = new ArrayBufferWriter<byte>(1024);
-        Encoding.ASCII.GetBytes(id is null ? $"event: {name}\ndata: " : $"event: {name}\nid: {id}\ndata: ", to);
-        using (var json = HttpResponses.JsonWriter(to))
-        {
-            json.WriteStartObject();
-            writeProperties(json);
-            json.WriteEndObject();
-        }
-
-        to.Write("\n\n"u8);
-        return to.WrittenMemory;
+        var head = Encoding.ASCII.GetBytes(id is null ? $"event: {name}\ndata: " : $"event: {name}\nid: {id}\ndata: ");
+        return (byte[])[.. head, .. JsonObjects.Write(writeProperties).Span, .. "\n\n"u8];
     }
 }

@@ -20,34 +20,23 @@ internal sealed record ClientConnectionClosed(ClientConnection Connection) : INo
 /// (<see cref="OpenAkkaChannel"/>). If it responds there and still closes the next connection, it is an older node and
 /// is dialled only once a minute. Not thread-safe: only the owning actor may call it.
 /// </remarks>
-internal sealed class NodeConnections
+/// <param name="system">The actor system.</param>
+/// <param name="client">The actor that receives incoming messages.</param>
+/// <param name="dialler">Opens the connections.</param>
+/// <param name="responseTimeout">The time without a response after which a new connection is opened.</param>
+/// <param name="drainTimeout">The time for which the replaced connection stays open for late responses.</param>
+internal sealed class NodeConnections(
+    ActorSystem system, IActorRef client, Dialler dialler, TimeSpan responseTimeout, TimeSpan drainTimeout)
 {
     private const int MaxPendingBytes = 1 << 30, MaxDoublings = 4;
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan OlderNodeRedialInterval = TimeSpan.FromMinutes(1);
-    private readonly ActorSystem _system;
-    private readonly IActorRef _client;
-    private readonly Dialler _dialler;
-    private readonly TimeSpan _responseTimeout, _drainTimeout;
-    private readonly Action<Action> _runDelivery;
+    private readonly Action<Action> _runDelivery =
+        RequestThreads.Of(system, ClientProtocol.Dispatcher) is { } threads ? threads.Lend : static run => run();
     private readonly List<(ClientConnection Connection, Instant Until)> _retired = [];
     private readonly ConcurrentDictionary<ClientConnection, byte> _connections = new();
     private volatile bool _isClosed;
-
-    /// <summary>Creates an empty set of connections.</summary>
-    /// <param name="system">The actor system.</param>
-    /// <param name="client">The actor that receives incoming messages.</param>
-    /// <param name="dialler">Opens the connections.</param>
-    /// <param name="responseTimeout">The time without a response after which a new connection is opened.</param>
-    /// <param name="drainTimeout">The time for which the replaced connection stays open for late responses.</param>
-    public NodeConnections(ActorSystem system, IActorRef client, Dialler dialler, TimeSpan responseTimeout, TimeSpan drainTimeout)
-    {
-        (_system, _client, _dialler) = (system, client, dialler);
-        (_responseTimeout, _drainTimeout) = (responseTimeout, drainTimeout);
-        var threads = RequestThreads.Of(system, ClientProtocol.Dispatcher);
-        _runDelivery = threads is null ? static deliver => deliver() : threads.Lend;
-    }
 
     /// <summary>The kinds of messages to accept from nodes.</summary>
     public string AcceptedKinds { private get; init; } = ClientSerializer.KindsToClient;
@@ -69,7 +58,7 @@ internal sealed class NodeConnections
 
     /// <summary>Returns whether an endpoint's open channel has left a ring request unanswered for too long.</summary>
     public bool IsUnresponsive(EndpointState endpoint, Instant now) =>
-        endpoint is { IsOpen: true, AwaitingResponseSince: { } since } && now - since >= _responseTimeout;
+        endpoint is { IsOpen: true, AwaitingResponseSince: { } since } && now - since >= responseTimeout;
 
     /// <summary>Handles the result of a connection attempt.</summary>
     public void OnDialled(DialResult dialled, RingRequest request, Instant now)
@@ -105,7 +94,7 @@ internal sealed class NodeConnections
     /// <summary>Schedules a replaced connection to be closed, leaving time for outstanding responses.</summary>
     public void Retire(INodeChannel? channel, Instant now)
     {
-        if (channel is ClientConnection { IsClosed: false } connection) _retired.Add((connection, now + _drainTimeout));
+        if (channel is ClientConnection { IsClosed: false } connection) _retired.Add((connection, now + drainTimeout));
     }
 
     /// <summary>Closes all connections, including those that are still being opened.</summary>
@@ -129,9 +118,9 @@ internal sealed class NodeConnections
     {
         try
         {
-            var node = await _dialler.Dial(endpoint.Contact).ConfigureAwait(false);
+            var node = await dialler.Dial(endpoint.Contact).ConfigureAwait(false);
             var connection = new ClientConnection(
-                node.Stream, _system, node.Remote, AcceptedKinds, ClientWireFormat.MaxBytesToClient,
+                node.Stream, system, node.Remote, AcceptedKinds, ClientWireFormat.MaxBytesToClient,
                 MaxPendingBytes)
             {
                 Endpoint = endpoint,
@@ -139,18 +128,18 @@ internal sealed class NodeConnections
             };
             _connections.TryAdd(connection, 0);
             if (_isClosed) connection.Dispose();
-            _client.Tell(new DialResult(endpoint, connection, null), ActorRefs.NoSender);
+            client.Tell(new DialResult(endpoint, connection, null), ActorRefs.NoSender);
         }
         catch (DialException fault)
         {
-            _client.Tell(new DialResult(endpoint, null, fault), ActorRefs.NoSender);
+            client.Tell(new DialResult(endpoint, null, fault), ActorRefs.NoSender);
         }
     }
 
     private async Task Listen(ClientConnection connection)
     {
-        await connection.Run(_client, _runDelivery).ConfigureAwait(false);
+        await connection.Run(client, _runDelivery).ConfigureAwait(false);
         _connections.TryRemove(connection, out _);
-        _client.Tell(new ClientConnectionClosed(connection), ActorRefs.NoSender);
+        client.Tell(new ClientConnectionClosed(connection), ActorRefs.NoSender);
     }
 }

@@ -24,6 +24,8 @@ public static class ClientCodec
 
     private const byte Version = 1;
 
+    private delegate T? ReadEntry<T>(ref WireReader from) where T : class;
+
     /// <summary>Writes the header of a batch of requests, which precedes its entries.</summary>
     /// <param name="to">The destination.</param>
     /// <param name="count">The number of entries, at most <see cref="MaxEntries"/>.</param>
@@ -62,81 +64,45 @@ public static class ClientCodec
 
     /// <summary>Attempts to read a batch of requests. A malformed batch yields an error and no requests.</summary>
     public static bool TryRead(
-        ReadOnlySpan<byte> bytes, out List<(ulong Correlation, ClientRequest Request)> requests, out string error)
-    {
-        var reader = new WireReader(bytes);
-        return TryRead(ref reader, out requests, out error);
-    }
+        ReadOnlySpan<byte> bytes, out List<(ulong Correlation, ClientRequest Request)> requests, out string error) =>
+        TryRead(new WireReader(bytes), WireCodec.ReadRequest, out requests, out _, out error);
 
     /// <summary>Attempts to read a batch of requests without copying a value that makes up most of it.</summary>
     /// <remarks>That value references <paramref name="bytes"/>, which must not be modified afterwards.</remarks>
     public static bool TryReadOwn(
-        ReadOnlyMemory<byte> bytes, out List<(ulong Correlation, ClientRequest Request)> requests, out string error)
-    {
-        var reader = WireReader.Of(bytes);
-        return TryRead(ref reader, out requests, out error);
-    }
-
-    private static bool TryRead(
-        ref WireReader reader, out List<(ulong Correlation, ClientRequest Request)> requests, out string error)
-    {
-        requests = [];
-        ReadVersion(ref reader);
-        var count = reader.Count(MaxEntries);
-        for (var i = 0; i < count && !reader.Failed; i++)
-        {
-            var correlation = reader.Number();
-            if (WireCodec.ReadRequest(ref reader) is { } request) requests.Add((correlation, request));
-        }
-
-        return FinishReading(ref reader, requests, out error);
-    }
+        ReadOnlyMemory<byte> bytes, out List<(ulong Correlation, ClientRequest Request)> requests, out string error) =>
+        TryRead(WireReader.Of(bytes), WireCodec.ReadRequest, out requests, out _, out error);
 
     /// <summary>Attempts to read a batch of outcomes. A malformed batch yields an error and no outcomes.</summary>
     public static bool TryRead(
         ReadOnlySpan<byte> bytes, out List<(ulong Correlation, Outcome Outcome)> outcomes, out ulong ringVersion,
-        out string error)
-    {
-        var reader = new WireReader(bytes);
-        return TryRead(ref reader, out outcomes, out ringVersion, out error);
-    }
+        out string error) =>
+        TryRead(new WireReader(bytes), WireCodec.ReadOutcome, out outcomes, out ringVersion, out error);
 
     /// <summary>Attempts to read a batch of outcomes without copying a value that makes up most of it.</summary>
     /// <remarks>That value references <paramref name="bytes"/>, which must not be modified afterwards.</remarks>
     internal static bool TryReadOwn(
         ReadOnlyMemory<byte> bytes, out List<(ulong Correlation, Outcome Outcome)> outcomes, out ulong ringVersion,
-        out string error)
-    {
-        var reader = WireReader.Of(bytes);
-        return TryRead(ref reader, out outcomes, out ringVersion, out error);
-    }
+        out string error) =>
+        TryRead(WireReader.Of(bytes), WireCodec.ReadOutcome, out outcomes, out ringVersion, out error);
 
-    private static bool TryRead(
-        ref WireReader reader, out List<(ulong Correlation, Outcome Outcome)> outcomes, out ulong ringVersion,
-        out string error)
+    // Only a batch of outcomes has a ring version.
+    private static bool TryRead<T>(
+        WireReader reader, ReadEntry<T> read, out List<(ulong, T)> entries, out ulong ringVersion, out string error)
+        where T : class
     {
-        outcomes = [];
-        ReadVersion(ref reader);
-        ringVersion = reader.Number();
+        entries = [];
+        var version = reader.Byte();
+        if (!reader.Failed && version != Version)
+            reader.Fail($"The batch has format version {version}; this side reads version {Version}.");
+        ringVersion = typeof(T) == typeof(Outcome) ? reader.Number() : 0;
         var count = reader.Count(MaxEntries);
         for (var i = 0; i < count && !reader.Failed; i++)
         {
             var correlation = reader.Number();
-            if (WireCodec.ReadOutcome(ref reader) is { } outcome) outcomes.Add((correlation, outcome));
+            if (read(ref reader) is { } entry) entries.Add((correlation, entry));
         }
 
-        return FinishReading(ref reader, outcomes, out error);
-    }
-
-    private static void ReadVersion(ref WireReader reader)
-    {
-        var version = reader.Byte();
-        if (!reader.Failed && version != Version)
-            reader.Fail($"The batch has format version {version}; this side reads version {Version}.");
-    }
-
-    private static bool FinishReading<T>(ref WireReader reader, List<T> entries, out string error)
-    {
         reader.End();
         error = reader.Error ?? "";
         if (reader.Failed) entries.Clear();

@@ -100,7 +100,7 @@ public sealed partial class TableValidationTests
     {
         var request = Parse(Valid);
         foreach (var (name, value) in Parse(members)) request[name] = value?.DeepClone();
-        return TableCreation.Read(ReaderOf(request));
+        return TableCreation.Read(ReaderOf(request), out _);
     }
 
     private static TableDefinition Update(TableDefinition table, string members) =>

@@ -134,7 +134,8 @@ public sealed class VectorSearchTests : SharedClusterTest
         var others = Enumerable.Range(0, 5).Select(i => $",{IndexJson[..^1]},'IndexName':'index{i}',{member}}}");
         var json = SampleRequests.Of("CreateTable", "table").First()[..^1]
             + $",'VectorIndexes':[{IndexJson}{string.Concat(others)}]}}";
-        Assert.Contains(error, Literals.Rejection(() => TableCreation.Read(new RequestReader(Literals.Json(json)))));
+        var request = new RequestReader(Literals.Json(json));
+        Assert.Contains(error, Literals.Rejection(() => TableCreation.Read(request, out _)));
     }
 
     [Fact]
