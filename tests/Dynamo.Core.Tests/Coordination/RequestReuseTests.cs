@@ -30,6 +30,17 @@ public sealed class RequestReuseTests
     }
 
     [Fact]
+    public void A_spare_request_does_not_retain_one_that_timed_out_while_it_was_held()
+    {
+        var request = InFlightConsistent.For(CreateNode(), Origin, Get);
+        request.Hold(Get);
+
+        request.Recycle();
+
+        Assert.All(FieldsOf(request.GetType()), field => Assert.NotSame(Get, field.GetValue(request)));
+    }
+
+    [Fact]
     public void A_recycled_call_keeps_no_state()
     {
         var (node, effects) = (CreateNode(), new Effects());

@@ -45,7 +45,8 @@ internal sealed class InFlightConsistent : InFlightCalls
     public void Recycle()
     {
         (_key, _get, _write, _operation) = (null!, null, null, ConsistentOperation.Read);
-        (_lockWaits, _ageQuery, Result) = (0, null, null);
+        (_lockWaits, _ageQuery) = (0, null);
+        Reset(default, "", null);
         if (Node.SpareRequests.Count < CoordinatingNode.MaxSpares) Node.SpareRequests.Push(this);
     }
 
