@@ -262,22 +262,3 @@ internal readonly record struct MessageDescriptor(
 {
     public bool Has(MessageTraits trait) => (Traits & trait) != 0;
 }
-
-/// <summary>The rules that apply to a message in transit.</summary>
-[Flags]
-internal enum MessageTraits : byte
-{
-    None = 0,
-
-    /// <summary>It serves a client request. The metrics count any other message as background work.</summary>
-    Request = 1,
-
-    /// <summary>It is accepted from a node of the linked cluster.</summary>
-    CrossesLinks = 2,
-
-    /// <summary>A voter replies after a read. See <see cref="FramePacing"/>.</summary>
-    VoterRead = 4,
-
-    /// <summary>A voter replies after a write, which usually includes a sync.</summary>
-    VoterWrite = 8,
-}
