@@ -115,6 +115,23 @@ public sealed class PartialReadTests
         Assert.Equal(isValid, record.Clock.Covers(dot));
     }
 
+    [Fact]
+    public void A_record_keeps_the_last_write_of_every_voter_of_the_largest_group()
+    {
+        var voters = Enumerable.Range(1, ConsistentType.MaxNVal)
+            .Select(static i => new Voter(new NodeId($"node{i}"), Id: (ulong)i)).ToArray();
+        var record = Record.Empty;
+
+        foreach (var voter in voters)
+        {
+            var written = new Sibling(ConsistentRow.DotOf((long)voter.Id), 1, new Value());
+            var next = ConsistentRow.Successor(record, written, [.. voters], voter);
+            Assert.True(RecordCodec.TryRead(RecordCodec.ToBytes(next), out record));
+        }
+
+        Assert.All(voters, voter => Assert.Equal((long)voter.Id, ConsistentRow.LastWriteOf(record, voter)));
+    }
+
     private ulong SessionOf(NodeId voter)
     {
         var call = new ConsistentCall(new(9), default, Alice, ConsistentOperation.Read, TimeSpan.FromSeconds(1));
