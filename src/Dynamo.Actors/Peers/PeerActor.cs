@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Dispatch;
@@ -23,6 +24,7 @@ namespace Dynamo.Actors;
 /// number of remote messages (measured: 1.7 to 3 times the throughput); see also <see cref="FramePacing"/>. Peers are
 /// addressed by path without a uid and never watched: a watch can end in a quarantine that outlasts the peer's restart.
 /// </remarks>
+[SuppressMessage("Design", "CA1001", Justification = "PostStop disposes of the timer.")]
 internal sealed class PeerActor : UntypedActor, IWithTimers
 {
     /// <summary>The actor's name, by which nodes of every release address it.</summary>
@@ -45,7 +47,7 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
     private readonly ChunkAssembler<NodeId> _assembler = new(MaxTransferBytes, MaxReassemblyBytes, ChunkTimeout);
     private readonly RejectionLog _rejections;
     private readonly string _address;
-    private readonly Flush _flush;
+    private readonly Flush _flush, _poolFlush;
     private readonly SendEntries<PeerState> _send;
     private readonly Timer _timer;
     private byte[] _header;
@@ -53,12 +55,12 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
         new(ClusterJoinActor.ProcessIdOf(Cluster.Get(Context.System).SelfUniqueAddress), "");
 
     private ulong _lastTransferId = NodeWiring.Entropy() >> 16;
-    private bool _isFlushScheduled, _isTimerRunning;
+    private bool _isTimerRunning;
 
     public PeerActor(NodeWiring wiring)
     {
         var self = Self;
-        (_flush, _send) = (new Flush(self), Send);
+        (_flush, _poolFlush, _send) = (new Flush(self), new Flush(self), Send);
         _timer = new Timer(_ => MachineActor.Post(self, WaitEnded.Instance));
         _wiring = wiring;
         _rejections = new RejectionLog(wiring, LogSource);
@@ -106,8 +108,8 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
             case Effect.Send send:
                 Enqueue(send.To, send.Message);
                 break;
-            case Flush:
-                _isFlushScheduled = false;
+            case Flush flush:
+                flush.IsQueued = false;
                 SendFrames(includesWaiting: false);
                 break;
             case WaitEnded:
@@ -190,13 +192,20 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
 
     private void ScheduleFlush(PeerState peer)
     {
-        if (peer.Pacing.MayWait(_wiring.Clock.Now))
+        if (_flush.IsQueued) return;
+        var now = _wiring.Clock.Now;
+        if (peer.Pacing.MayWait(now))
         {
             if (!_isTimerRunning) _isTimerRunning = _timer.Change(FramePacing.Window, Timeout.InfiniteTimeSpan);
         }
-        else if (!_isFlushScheduled)
+        else if (peer.Pacing.IsPaced(now) && ThreadPool.PendingWorkItemCount > 0)
         {
-            _isFlushScheduled = true;
+            // The API calls that wait for the thread pool are about to add their requests.
+            if (!_poolFlush.IsQueued) _poolFlush.IsQueued = ThreadPool.UnsafeQueueUserWorkItem(_poolFlush, false);
+        }
+        else
+        {
+            _flush.IsQueued = true;
             Context.Dispatcher.Schedule(_flush);
         }
     }
@@ -473,10 +482,12 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
         ? _provider.ResolveActorRef(new RootActorPath(parsed) / "user" / DynamoRoot.Name / Name)
         : ActorRefs.Nobody;
 
-    // A message that sends itself when the dispatcher reaches it.
+    // A message that sends itself when the dispatcher or the thread pool reaches it.
     private sealed class Flush(IActorRef to) : IRunnable, INoSerializationVerificationNeeded
     {
-        public void Run() => to.Tell(this, ActorRefs.NoSender);
+        public bool IsQueued { get; set; }
+
+        public void Run() => MachineActor.Post(to, this);
 
         public void Execute() => Run();
     }
