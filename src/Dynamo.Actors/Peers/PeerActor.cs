@@ -43,6 +43,7 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
     private readonly Effects _gateEffects = new();
     private readonly Dictionary<string, IActorRef> _actorsByAddress = [];
     private readonly List<PeerState> _peersToFlush = [];
+    private readonly List<Message> _received = [];
     private readonly WireWriter _writer = new(Outbox.FullBytes + 4096);
     private readonly ChunkAssembler<NodeId> _assembler = new(MaxTransferBytes, MaxReassemblyBytes, ChunkTimeout);
     private readonly RejectionLog _rejections;
@@ -283,10 +284,11 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
             body = whole;
         }
 
-        if (!WireCodec.TryReadFrame(body, out var from, out var messages, out var reason))
+        if (!WireCodec.TryReadFrameInto(_received, body, out var from, out var reason))
             _rejections.Rejected("a frame", peer.Address, reason);
         else if (from != peer.Node) _rejections.Rejected("a frame", peer.Address, $"it claims to be from {from}");
-        else Deliver(peer, messages);
+        else Deliver(peer, _received);
+        _received.Clear();
 
         // The flush follows the delivery, so that the replies share the frame of any messages that have waited.
         peer.Pacing.OnReceived();

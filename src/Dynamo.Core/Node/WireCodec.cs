@@ -97,9 +97,13 @@ public static class WireCodec
     /// <param name="messages">The messages in order, or an empty list on failure.</param>
     /// <param name="error">The error message, or "" on success.</param>
     public static bool TryReadFrame(
-        ReadOnlySpan<byte> bytes, out NodeId from, out List<Message> messages, out string error)
+        ReadOnlySpan<byte> bytes, out NodeId from, out List<Message> messages, out string error) =>
+        TryReadFrameInto(messages = [], bytes, out from, out error);
+
+    /// <summary>Works like <see cref="TryReadFrame"/>, but fills the caller's empty list.</summary>
+    internal static bool TryReadFrameInto(
+        List<Message> messages, ReadOnlySpan<byte> bytes, out NodeId from, out string error)
     {
-        messages = [];
         var reader = new WireReader(bytes);
         var version = reader.Byte();
         if (!reader.Failed && version != Version)
@@ -107,7 +111,7 @@ public static class WireCodec
         from = reader.Node();
         if (from.IsNone) reader.Fail("The frame names no sender.");
         var count = reader.Count(MaxMessages);
-        if (reader.HasRoomFor(count, MinMessageBytes)) messages.Capacity = count;
+        if (reader.HasRoomFor(count, MinMessageBytes)) messages.EnsureCapacity(count);
         for (var i = 0; i < count && !reader.Failed; i++)
             if (Read(ref reader) is { } message) messages.Add(message);
         reader.End();

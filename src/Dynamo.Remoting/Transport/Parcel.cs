@@ -16,7 +16,7 @@ internal sealed class Parcel
     /// <summary>The id of the serializer whose messages are parcels.</summary>
     public const int SerializerId = 7301;
 
-    private const int SecretBytes = 16, TokenBytes = SecretBytes + sizeof(long);
+    private const int SecretBytes = 8, TokenBytes = SecretBytes + sizeof(long);
 
     // A token that has not been claimed in this time belongs to a message that was dropped.
     private const long AbandonedAfterMs = 60_000;
