@@ -10,7 +10,7 @@ namespace Dynamo.Node.Tests;
 /// The requests are those of the benchmark <c>peers-tables</c>. Background work, the growth of caches and smaller
 /// batches only add bytes, so the lowest of several rounds counts. The baselines were measured in the same way on
 /// 0.9.0, which lacks the metric, with a startup hook that reported <see cref="GC.GetTotalAllocatedBytes"/>.
-/// A budget is up to a tenth above the usual figure, which depends on how many messages share a frame.
+/// The bytes for serving the metrics themselves are therefore subtracted. Each budget is a quarter of its baseline.
 /// </remarks>
 [Trait("Speed", "Slow")]
 public sealed class AllocationTests(ITestOutputHelper output)
@@ -35,29 +35,30 @@ public sealed class AllocationTests(ITestOutputHelper output)
 
         var plain = new TableWorkload(hasStream: false) { Name = "plain-table" };
         await plain.Create(calls, Items);
-        await Check("GetItem", baseline: 18_300, budget: 10_800, 6000, item => plain.Get(calls.AnyNode, item));
+        await Check("GetItem", baseline: 18_300, 20_000, item => plain.Get(calls.AnyNode, item));
 
         var sorted = new TableWorkload(hasStream: false) { Name = "sorted-table", ItemsPerKey = 10 };
         await sorted.Create(calls, Items);
         await Check(
-            "Query", baseline: 157_100, budget: 42_500, 3000,
+            "Query", baseline: 157_100, 3000,
             item => sorted.Query(calls.AnyNode, item * sorted.ItemsPerKey % Items, usesIndex: false));
-        await Check("PutItem", baseline: 62_300, budget: 30_000, 4000, item => plain.Put(calls.AnyNode, item));
+        await Check("PutItem", baseline: 62_300, 4000, item => plain.Put(calls.AnyNode, item));
 
         var full = new TableWorkload(hasStream: true) { Name = "full-table", HasFeatures = true };
         await full.Create(calls);
         await calls.UntilActive(full.Name);
         await full.Fill(calls, Items);
-        await Check("Full PutItem", baseline: 174_600, budget: 80_000, 3000, item => full.Put(calls.AnyNode, item));
+        await Check("Full PutItem", baseline: 174_600, 3000, item => full.Put(calls.AnyNode, item));
 
-        async Task Check(string name, int baseline, int budget, int requests, Func<int, HttpRequestMessage> request)
+        async Task Check(string name, int baseline, int requests, Func<int, HttpRequestMessage> request)
         {
-            var bytes = double.MaxValue;
+            var (bytes, budget) = (double.MaxValue, baseline / 4);
             for (var round = 0; round < MaxRounds && bytes > budget; round++)
             {
-                var before = await Allocated();
+                var (first, second, before) = (await Allocated(), await Allocated(), await Allocated());
+                var overhead = Math.Min(second - first, before - second);
                 await calls.ForEach(requests, InFlight, i => calls.Insist(_ => request(i % Items)));
-                bytes = (await Allocated() - before) / requests;
+                bytes = (await Allocated() - before - overhead) / requests;
                 output.WriteLine($"{name}: {bytes:0} bytes, {bytes / baseline:0.00} of the baseline");
             }
 
