@@ -175,7 +175,8 @@ public sealed class MovingGroupTests
     [InlineData(1, false)]
     [InlineData(2, false)]
     [InlineData(3, false)]
-    [InlineData(1, true)]
+    [InlineData(7, false)]
+    [InlineData(7, true)]
     public void No_write_fails_while_a_node_joins_a_cluster_with_uneven_delays(int seed, bool hasPlantedBug)
     {
         var (c, random) = (new ConsistentCluster(seed: (ulong)seed, partitions: 16), new Random(seed));
