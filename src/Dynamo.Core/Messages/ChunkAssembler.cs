@@ -6,8 +6,8 @@ namespace Dynamo.Core;
 ///   chunk:  transfer (number)  total (count)  offset (count)  bytes (the rest)
 /// </code>
 /// Each sender has one transfer in flight and sends its chunks in order. A gap means that a chunk was lost, and the
-/// transfer is dropped like any lost message. Memory use follows the bytes received, not the announced total.
-/// Not thread-safe.
+/// transfer is dropped like any lost message. Buffers take up to twice the bytes received, whatever total was
+/// announced. Not thread-safe.
 /// </remarks>
 /// <typeparam name="TSender">The type that identifies a sender.</typeparam>
 /// <param name="maxBytes">The maximum size of one transfer.</param>
