@@ -44,7 +44,8 @@ internal static partial class WireFields
             if (bucket.Length == 0) from.Fail("A bucket with properties has no name.");
             var own = PropertyOverrides.All;
             var entry = new PropertyEntry(
-                from.Number(), from.Node(), from.Bool() ? from.BucketProperties(out own) : null) { Overrides = own };
+                from.Number(), from.Node(), from.Bool() ? from.BucketProperties(out own) : null)
+            { Overrides = own };
             if (!properties.TryAdd(bucket, entry)) from.Fail("A bucket's properties occur twice.");
         }
 
@@ -98,8 +99,12 @@ internal static partial class WireFields
     {
         return properties with
         {
-            R = At(properties.R, 1), W = At(properties.W, 2), PR = At(properties.PR, 4), PW = At(properties.PW, 8),
-            DW = At(properties.DW, 16), RW = At(properties.RW, 32),
+            R = At(properties.R, 1),
+            W = At(properties.W, 2),
+            PR = At(properties.PR, 4),
+            PW = At(properties.PW, 8),
+            DW = At(properties.DW, 16),
+            RW = At(properties.RW, 32),
         };
 
         QuorumSize At(QuorumSize size, int bit) =>
@@ -123,7 +128,8 @@ internal static partial class WireFields
         var flags = from.Byte();
         properties = properties with
         {
-            LastWriteWins = (flags & 1) != 0, Ttl = (flags & 2) != 0 ? from.Span() : null,
+            LastWriteWins = (flags & 1) != 0,
+            Ttl = (flags & 2) != 0 ? from.Span() : null,
             Replicate = (flags & 64) == 0,
         };
         if ((flags & 4) != 0) properties = properties with { RW = from.Size() };

@@ -13,11 +13,11 @@ public sealed class PreferenceListCacheTests
             [.. Enumerable.Range(0, 2048).Select(p => nodes[p % 4])]);
 
         foreach (var count in (int[])[3, 3, 1, 5, 4, 9, 2])
-        foreach (var partition in (int[])[0, 1, 1023, 1024, 2047])
-        {
-            Assert.Equal(
-                Enumerable.Range(partition, Math.Min(count, 4)).Select(p => nodes[p % 4]),
-                ring.PreferenceList(new PartitionId(partition), count));
-        }
+            foreach (var partition in (int[])[0, 1, 1023, 1024, 2047])
+            {
+                Assert.Equal(
+                    Enumerable.Range(partition, Math.Min(count, 4)).Select(p => nodes[p % 4]),
+                    ring.PreferenceList(new PartitionId(partition), count));
+            }
     }
 }
