@@ -58,7 +58,8 @@ internal sealed class JsonItemWriter : IDisposable
     private void Write(string name, Item? item)
     {
         if (item is null) return;
-        _json.WriteItem(name, item);
+        _json.WritePropertyName(name);
+        item.Write(_json);
         Bytes += item.Size;
     }
 
