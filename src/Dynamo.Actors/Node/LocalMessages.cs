@@ -9,7 +9,7 @@ internal sealed record ReplicaInput(PartitionId Partition, NodeId From, Message 
     : INoSerializationVerificationNeeded;
 
 /// <summary>A message from any node, including this one, for the state machine that handles its type.</summary>
-/// <remarks>A <see cref="MachineActor"/> treats a message without this wrapper as one from its own node.</remarks>
+/// <remarks>A message without this wrapper is from this node, unless a <see cref="PeerRef"/> sent it.</remarks>
 internal sealed record FromNode(NodeId From, Message Message) : INoSerializationVerificationNeeded;
 
 /// <summary>Messages of one frame for the coordinator: one mailbox entry for all of them.</summary>

@@ -90,8 +90,8 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool shares
         {
             switch (message)
             {
-                case Message own:
-                    machine.OnMessage(Wiring.Self, own, now, Effects);
+                case Message bare:
+                    machine.OnMessage(Sender is PeerRef peer ? peer.Node : Wiring.Self, bare, now, Effects);
                     break;
                 case FromNode input:
                     machine.OnMessage(input.From, input.Message, now, Effects);

@@ -42,6 +42,7 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
     private readonly FenceGate _gate;
     private readonly Effects _gateEffects = new();
     private readonly Dictionary<string, IActorRef> _actorsByAddress = [];
+    private readonly Dictionary<NodeId, PeerRef> _peerRefs = [];
     private readonly List<PeerState> _peersToFlush = [];
     private readonly List<Message> _received = [];
     private readonly WireWriter _writer = new(Outbox.FullBytes + 4096);
@@ -312,6 +313,7 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
             // The coordinator has the busiest mailbox, so its messages are batched. The gate's are handled inline.
             var destination = message.Describe().Destination;
             if (destination == MessageRoom.Coordinator) (forCoordinator ??= []).Add(message);
+            else if (destination == MessageRoom.Consensus) _wiring.Actors.Consensus.Tell(message, RefOf(peer.Node));
             else if (destination is MessageRoom.Gate or MessageRoom.FailureDetector)
                 _gate.OnMessage(peer.Node, message, _wiring.Clock.Now, _gateEffects);
             else if (destination == MessageRoom.Telemetry) _wiring.OnTelemetryMessage(peer.Node, message);
@@ -432,6 +434,7 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
                 break;
             case PeerEffect.PublishPeers:
                 _actorsByAddress.Clear();
+                _peerRefs.Clear();
                 _wiring.State.Peers = _connections.Peers
                     .Select(static peer => KeyValuePair.Create(peer.Node, new PeerUrls(peer.Address, peer.HttpUrl)))
                     .Append(KeyValuePair.Create(_wiring.Self, new PeerUrls(_address, _wiring.State.HttpUrl)))
@@ -476,6 +479,9 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
         writeBody(_writer);
         return _writer.ToArray();
     }
+
+    private PeerRef RefOf(NodeId node) =>
+        _peerRefs.TryGetValue(node, out var known) ? known : _peerRefs[node] = new PeerRef(node, _provider);
 
     private IActorRef ActorAt(string address) =>
         _actorsByAddress.TryGetValue(address, out var actor) ? actor : _actorsByAddress[address] = Resolve(address);
