@@ -183,7 +183,8 @@ internal sealed class FrameAssociation : AssociationHandle, IDisposable
                 if (Answered.ReadHandshakeOrigin(payload) is { } sender) _transport.PublishDialResult(RemoteAddress, sender, null);
             }
 
-            _listener!.Notify(new InboundPayload(ByteString.CopyFrom(WithToken(payload))));
+            var frame = _transport.ReceivesParcels ? WithToken(payload) : payload;
+            _listener!.Notify(new InboundPayload(ByteString.CopyFrom(frame)));
         }
     }
 

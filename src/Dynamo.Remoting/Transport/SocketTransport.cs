@@ -61,6 +61,7 @@ public sealed class SocketTransport : Transport
         _dispatcher = system.Settings.Config.GetString("akka.remote.use-dispatcher", "");
         _settings = SocketTransportSettings.Read(config, system.Settings.Setup.Get<DotNettySslSetup>().GetOrElse(null!));
         _limiter = new TransportConnectionLimiter(system);
+        ReceivesParcels = SendsParcels(system.Settings.Config);
         MaximumPayloadBytes = _settings.MaxFrameBytes;
         SchemeIdentifier = _settings.Tls is null ? "tcp" : "ssl.tcp";
     }
@@ -135,8 +136,11 @@ public sealed class SocketTransport : Transport
             static all => all.IsCompletedSuccessfully, default, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
     }
 
-    /// <summary>Returns whether a system may send a <see cref="Parcel"/> of a frame's or chunk's size.</summary>
-    /// <remarks>Any other transport would send the token, and an adapter might hide it from this one.</remarks>
+    /// <summary>Whether incoming bodies are replaced by tokens.</summary>
+    internal bool ReceivesParcels { get; }
+
+    /// <summary>Returns whether a system may use a <see cref="Parcel"/> of a frame's or chunk's size.</summary>
+    /// <remarks>Another transport would send the token, and an adapter may hide it or throttle by its size.</remarks>
     internal static bool SendsParcels(Config system) =>
         system.GetStringList("akka.remote.enabled-transports", []) is [var only]
         && system.GetConfig(only) is { } section
