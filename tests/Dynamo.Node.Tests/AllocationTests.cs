@@ -9,8 +9,8 @@ namespace Dynamo.Node.Tests;
 /// <remarks>
 /// The requests are those of the benchmark <c>peers-tables</c>. Background work, the growth of caches and smaller
 /// batches only add bytes, so the lowest of several rounds counts. The baselines were measured in the same way on
-/// 0.9.0, which lacks the metric, with a startup hook that reported <see cref="GC.GetTotalAllocatedBytes"/>.
-/// The bytes for serving the metrics themselves are therefore subtracted. Each budget is a quarter of its baseline.
+/// 0.9.0, changed to report <see cref="GC.GetTotalAllocatedBytes"/>. They exclude the bytes for serving the metrics,
+/// so those are subtracted here too. Each budget is a quarter of its baseline.
 /// </remarks>
 [Trait("Speed", "Slow")]
 public sealed class AllocationTests(ITestOutputHelper output)
@@ -35,7 +35,10 @@ public sealed class AllocationTests(ITestOutputHelper output)
 
         var plain = new TableWorkload(hasStream: false) { Name = "plain-table" };
         await plain.Create(calls, Items);
-        await Check("GetItem", baseline: 18_300, 20_000, item => plain.Get(calls.AnyNode, item));
+
+        // The native node allocates more for a get than the managed one, and has its own baseline.
+        var getBaseline = TestedNode.Launcher is null ? 18_300 : 19_000;
+        await Check("GetItem", getBaseline, 20_000, item => plain.Get(calls.AnyNode, item));
 
         var sorted = new TableWorkload(hasStream: false) { Name = "sorted-table", ItemsPerKey = 10 };
         await sorted.Create(calls, Items);
