@@ -19,10 +19,10 @@ public sealed class RouterDataTypeTests
         new DataUpdate(DataKind.Map).Increment(Visits, 1).ToRequest(Cart, new byte[] { 1 });
 
     [Theory]
-    [InlineData(0, false)]
-    [InlineData(1, false)]
-    [InlineData(2, true)]
-    public void Data_type_requests_are_rejected_until_every_node_supports_them(int level, bool areSent)
+    [InlineData(0, false, " In a new cluster, every initial member must also have started once.")]
+    [InlineData(1, false, "")]
+    [InlineData(2, true, "")]
+    public void Data_type_requests_are_rejected_until_every_node_supports_them(int level, bool areSent, string hint)
     {
         var driver = new RouterDriver(needsConnections: true);
         driver.Advance(new RouterSettings().Timeout, [.. driver.Preference]);
@@ -30,8 +30,8 @@ public sealed class RouterDataTypeTests
         driver.Request(new GetRequest(Cart, GetOptions.None), "get");
         driver.Request(Add(), "add");
         Assert.Equal(areSent ? 2 : 0, driver.Sent.Count);
-        Assert.All(driver.Completed.Values, static o => Assert.Equal(
-            "Every node of the cluster must run a version that supports data types.",
+        Assert.All(driver.Completed.Values, o => Assert.Equal(
+            $"Every node of the cluster must run a version that supports data types.{hint}",
                 Assert.IsType<NotReady>(o).Reason));
         Assert.Equal(areSent ? 0 : 2, driver.Completed.Count);
     }

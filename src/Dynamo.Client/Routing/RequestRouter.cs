@@ -304,8 +304,10 @@ internal sealed partial class RequestRouter
             _ => ("", 0),
         };
         if (_nodes is null || !_settings.NeedsConnections || _protocolLevel >= level) return null;
-        return new NotReady($"Every node of the cluster must run a version that supports {feature}."
-            + (_hasReportedLevel ? "" : " No node has reported its protocol level; older nodes, and nodes reached only over Akka.Remote, do not."));
+        var otherCause = !_hasReportedLevel
+            ? " No node has reported its protocol level; older nodes, and nodes reached only over Akka.Remote, do not."
+            : _protocolLevel == 0 ? " In a new cluster, every initial member must also have started once." : "";
+        return new NotReady($"Every node of the cluster must run a version that supports {feature}.{otherCause}");
     }
 
     // Returns whether the attempt had no effect, so that another node can safely be tried.
