@@ -5,7 +5,7 @@ using Dynamo.Testing;
 
 namespace Dynamo.Core.Tests.Coordination;
 
-/// <summary>The coordinator reuses the objects of finished requests on consistent keys.</summary>
+/// <summary>Coordinators and voters reuse the objects of finished requests on consistent keys.</summary>
 public sealed class RequestReuseTests
 {
     private const BindingFlags Declared =
@@ -65,6 +65,27 @@ public sealed class RequestReuseTests
     }
 
     [Fact]
+    public void A_finished_quorum_read_keeps_only_what_every_start_replaces()
+    {
+        var node = VoterState<ConsensusNode>();
+
+        AssertFinishResets(
+            () => new QuorumRead(node),
+            replaced: ["_group", "_key", "_configuration", "_ownIndex", "_startedAt", "_isEpochSettled", "_votes"]);
+    }
+
+    [Fact]
+    public void A_finished_proposer_keeps_only_what_every_round_replaces()
+    {
+        var (node, group) = (VoterState<ConsensusNode>(), VoterState<GroupTable>().Find(Get.Key)!);
+
+        AssertFinishResets(
+            () => new KeyProposer(node, group, Get.Key),
+            replaced: ["_sentAt", "_phaseDeadline", "_votes", "_ballot", "_hasOwnVote", "_lacksValue"],
+            kept: ["<group>P", "<key>P", "_queue"]);
+    }
+
+    [Fact]
     public void A_late_response_does_not_reach_the_next_request()
     {
         var (at, other) = (_cluster.Owners[0], ConsistentCluster.KeyOf("bob"));
@@ -105,6 +126,30 @@ public sealed class RequestReuseTests
         View = _cluster.Cluster.Machine(_cluster.Owners[0]).View,
     };
 
+    private T VoterState<T>()
+    {
+        _cluster.Put(_cluster.Owners[0], "value");
+        var mailbox = typeof(DynamoNode).GetField("_consensus", Declared)!
+            .GetValue(_cluster.Cluster.Machine(_cluster.Owners[0]))!;
+        return PartOf<T>(PartOf<ConsensusHold>(mailbox).Machine!);
+
+        static TPart PartOf<TPart>(object whole) =>
+            FieldsOf(whole.GetType()).Select(field => field.GetValue(whole)).OfType<TPart>().Single();
+    }
+
+    // A new field must either be reset, or be listed as one that is assigned before it is read.
+    private static void AssertFinishResets<T>(Func<T> create, string[] replaced, string[]? kept = null)
+        where T : ConsensusTask
+    {
+        var (fresh, used) = (create(), create());
+        Scramble(used, except: [.. replaced, .. kept ?? [], "<Node>k__BackingField", "_hasPrefetched"]);
+
+        typeof(T).GetMethod("Finish", Declared)!.Invoke(used, null);
+        typeof(ConsensusTask).GetMethod("Renew", Declared)!.Invoke(used, null);
+
+        AssertSameState(fresh, used);
+    }
+
     private static IEnumerable<FieldInfo> FieldsOf(Type? type) =>
         type is null ? [] : type.GetFields(Declared).Concat(FieldsOf(type.BaseType));
 
@@ -123,6 +168,7 @@ public sealed class RequestReuseTests
         if (type == typeof(ClientRequest)) return Get;
         if (type == typeof(Key)) return ConsistentCluster.KeyOf("stale");
         if (type == typeof(ConsistentOperation)) return ConsistentOperation.ReadVersion with { Yields = true };
+        if (type == typeof(FetchPlan)) return new FetchPlan(ReadLane.Row, static _ => { });
         if (type.IsEnum) return Enum.ToObject(type, 2);
         if (type.IsPrimitive) return Convert.ChangeType(99, type, null);
         var value = RuntimeHelpers.GetUninitializedObject(type);
