@@ -124,7 +124,7 @@ internal sealed class FairQueue(NodeSettings settings, int maxWaiting)
     private void OnSlow(Ticket ticket, TimeSpan took, TimeSpan now)
     {
         var table = ticket.Table;
-        if (ticket.PageCost is not >= CallCost.MaxOfPage / 2) table.DelayedUntil = now + BurstWait;
+        if ((ticket.PageCost ?? 0) < ticket.MaxPageCost / 2) table.DelayedUntil = now + BurstWait;
         else if (table.Waiting.Count > 0 && _tables.Values.Any(other => other != table && now < other.DelayedUntil))
             table.RestsUntil = now + (took * RestRatio < MaxRest ? took * RestRatio : MaxRest);
     }

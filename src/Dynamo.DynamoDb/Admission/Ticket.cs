@@ -19,8 +19,11 @@ internal sealed class Ticket(TableQueue table, int cost, TimeSpan arrivedAt)
 
     public bool IsSearch => cost == CallCost.Search;
 
+    /// <summary>The highest cost of this kind of page.</summary>
+    public int MaxPageCost => IsSearch ? CallCost.MaxOfSearch : CallCost.MaxOfPage;
+
     /// <summary>The expected cost.</summary>
-    public int Estimate => IsPage ? (int)Math.Round(AverageCost ?? CallCost.MaxOfPage) : cost;
+    public int Estimate => IsPage ? (int)Math.Round(AverageCost ?? MaxPageCost) : cost;
 
     /// <summary>The table's moving average for this kind of page.</summary>
     public double? AverageCost

@@ -11,9 +11,12 @@ internal static class CallCost
     /// <summary>The same for a vector search, whose estimate is separate.</summary>
     public const int Search = -1;
 
-    public const int MaxOfPage = 32;
+    public const int MaxOfPage = 128, MaxOfSearch = 32;
 
-    private const int ItemsPerUnit = 32, BytesPerUnit = 32 << 10, TermBytesPerUnit = 1 << 20;
+    private const int BytesPerUnit = 32 << 10, RankedPerUnit = 32, TermBytesPerUnit = 1 << 20;
+
+    // The limit follows the time of all calls. If pages were too cheap, one that writes have raised would admit many.
+    private const int PageItemsPerUnit = 8, PageBytesPerUnit = 8 << 10;
 
     /// <summary>Returns the cost of a write. Publishing its change takes about as much work again.</summary>
     public static int Of(ItemWrite write) =>
@@ -22,10 +25,9 @@ internal static class CallCost
 
     /// <summary>Returns the cost of a page that has evaluated the given items.</summary>
     public static int OfPage(int items, long bytes) =>
-        (int)Math.Min(MaxOfPage, 1 + Math.Max(items / ItemsPerUnit, bytes / BytesPerUnit));
+        (int)Math.Min(MaxOfPage, 1 + Math.Max(items / PageItemsPerUnit, bytes / PageBytesPerUnit));
 
     /// <summary>Returns the cost of a search. Its reads share messages, so each counts as half a request.</summary>
-    /// <remarks>The items that voters have ranked cost as much as those of a page.</remarks>
     public static int OfSearch(int reads, int ranked, long termBytes) =>
-        (int)Math.Min(MaxOfPage, 1 + (reads / 2) + (ranked / ItemsPerUnit) + (termBytes / TermBytesPerUnit));
+        (int)Math.Min(MaxOfSearch, 1 + (reads / 2) + (ranked / RankedPerUnit) + (termBytes / TermBytesPerUnit));
 }

@@ -9,8 +9,9 @@ public class FairQueueTests
 
     private readonly FairQueue _queue = new(NodeSettings.Standard, maxWaiting: 896);
     private readonly Dictionary<Ticket, Call> _calls = [];
-    private readonly PriorityQueue<Ticket, int> _running = new();
-    private int _now, _busyUntil;
+    private readonly PriorityQueue<Ticket, double> _running = new();
+    private double _busyUntil;
+    private int _now, _speed = 1;
 
     private TimeSpan Now => TimeSpan.FromMilliseconds(_now);
 
@@ -83,6 +84,23 @@ public class FairQueueTests
     }
 
     [Fact]
+    public void A_limit_that_writes_have_raised_does_not_let_a_burst_of_scans_stall_a_neighbour()
+    {
+        _speed = 8;
+        Run(seconds: 10, () =>
+        {
+            Every(5, "quiet", cost: 1);
+            Every(3, "busy", cost: 25);
+        });
+        Run(seconds: 1, () => Every(5, "quiet", cost: 1));
+        for (var i = 0; i < 64; i++) Send("busy", CallCost.Page);
+        Run(seconds: 2, () => Every(5, "quiet", cost: 1));
+
+        var worst = Calls("quiet").Max(static call => call.Took);
+        Assert.InRange(worst, 0, 2 * NodeSettings.Standard.QueueTarget.TotalMilliseconds);
+    }
+
+    [Fact]
     public void Scans_without_a_neighbour_run_back_to_back()
     {
         for (var i = 0; i < 20; i++) Send("scanned", CallCost.Page);
@@ -138,7 +156,8 @@ public class FairQueueTests
     private void Send(string table, int cost, bool hangs = false)
     {
         var ticket = _queue.Enter(table, cost, Now);
-        if (ticket.IsPage) ticket.PageCost = CallCost.OfPage(1000, 1 << 20);
+        if (ticket.IsPage)
+            ticket.PageCost = ticket.IsSearch ? CallCost.OfSearch(10, 8000, 0) : CallCost.OfPage(1000, 1 << 20);
         _calls[ticket] = new Call(table, _now, hangs);
         if (ticket.State != TicketState.Waiting) OnDecided(ticket);
     }
@@ -148,7 +167,7 @@ public class FairQueueTests
         var work = ticket.PageCost is null ? ticket.Estimate : ticket.IsSearch ? SearchWork : PageWork;
         if (ticket.State == TicketState.Throttled) End(ticket, isServed: false);
         else if (!_calls[ticket].Hangs)
-            _running.Enqueue(ticket, _busyUntil = Math.Max(_busyUntil, _now) + work);
+            _running.Enqueue(ticket, _busyUntil = Math.Max(_busyUntil, _now) + ((double)work / _speed));
     }
 
     private void End(Ticket ticket, bool isServed) =>
