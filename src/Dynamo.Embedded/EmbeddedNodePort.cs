@@ -178,7 +178,7 @@ internal sealed class EmbeddedNodePort(
     public async Task<bool> ChangeHold(Func<ConsensusHold, Instant, bool> change) =>
         await RunIfUp<object>((node, now, e) => node.ChangeHold(change, now, e)).ConfigureAwait(false) is true;
 
-    public bool IsRefilling => _node is { } node && NodeData.IsRefilling(node.View, node.Store);
+    public bool IsRefilling => _node is { } node && NodeData.IsRefilling(node.View, node.Store, isForBackup: true);
 
     public BackupProgress? LastBackup => _node?.Backups.Progress;
 

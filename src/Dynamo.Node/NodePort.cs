@@ -162,7 +162,7 @@ internal class NodePort(DynamoSystem initial, BackupJob backups) : IInternalNode
     public ISnapshotImage? FindSnapshot(string id) => backups.Snapshots?.Find(id);
     public Task<bool> ChangeHold(Func<ConsensusHold, Instant, bool> change) => _node.ChangeHold(change);
     public double BackgroundShare => _node.BackupShare;
-    public bool IsRefilling => NodeData.IsRefilling(_node.View, _node.Store);
+    public bool IsRefilling => NodeData.IsRefilling(_node.View, _node.Store, isForBackup: true);
     public BackupProgress? LastBackup => backups.Progress;
     public Task<RestoreProgress?> Restore() => Task.FromResult(_node.Restore);
 

@@ -15,13 +15,15 @@ internal static class NodeData
             type is not { IsActive: true, Properties.Consistent: true } || view.ConsistentTypes.ContainsKey(type.Name));
 
     /// <summary>Returns whether a running node may lack data that it owns.</summary>
-    public static bool IsRefilling(ClusterView? view, INodeStore store)
+    /// <remarks>A backup copies the store's mark, which can outlast the view's by a gossip round.</remarks>
+    public static bool IsRefilling(ClusterView? view, INodeStore store, bool isForBackup = false)
     {
         if (view is null || view.Rings is { IsUnfilled: true } or { Raise: not null } || !KnowsCluster(view))
             return true;
         var ring = GroupConfiguration.TargetRingOf(view).Ring;
         try
         {
+            if (isForBackup && StoreInfo.Of(store).IsRefilling) return true;
             return view.ConsistentTypes.Values.Any(type => OwnedPartitions(ring, type, view.Self, view.FormatLevel)
                 .Any(partition => StateOf(store.Cell, type, partition) is not { } state
                     || !state.Report.IsHeldBy(new Voter(view.Self, view.VoterId))));

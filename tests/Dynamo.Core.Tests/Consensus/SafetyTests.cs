@@ -1,3 +1,4 @@
+using Dynamo.Testing;
 using static Dynamo.Core.SafetyProblemKind;
 
 namespace Dynamo.Core.Tests;
@@ -31,6 +32,24 @@ public class SafetyTests
         c.Cluster.Wire = static (_, _, _) => true;
         AwaitSafety(c, other);
         Assert.False(IsRefilling(c, wiped));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void The_first_backup_that_a_new_node_admits_is_not_marked_incomplete(int nodes)
+    {
+        var cluster = new VirtualCluster(nodes, partitions: 8);
+        var node = cluster.Nodes[0];
+        foreach (var each in cluster.Nodes) cluster.Kill(each, wipe: true);
+        foreach (var each in cluster.Nodes) cluster.Start(each);
+
+        Assert.True(cluster.RunUntil(
+            () => !NodeData.IsRefilling(cluster.Machine(node).View, cluster.Store(node), isForBackup: true),
+            TimeSpan.FromSeconds(5)));
+
+        var mark = BackupMark.Of(cluster.Machine(node).View!, cluster.Founding, cluster.Now);
+        Assert.False(NodeData.WasRefilling(mark, cluster.Store(node).Cell));
     }
 
     [Fact]
