@@ -58,6 +58,7 @@ public sealed class AllocationTests(ITestOutputHelper output)
             var (bytes, budget) = (double.MaxValue, baseline / 4);
             for (var round = 0; round < MaxRounds && bytes > budget; round++)
             {
+                await WhenPeersAreNear();
                 var (first, second, before) = (await Allocated(), await Allocated(), await Allocated());
                 var overhead = Math.Min(second - first, before - second);
                 await calls.ForEach(requests, InFlight, i => calls.Insist(_ => request(i % Items)));
@@ -67,6 +68,12 @@ public sealed class AllocationTests(ITestOutputHelper output)
 
             Assert.True(bytes <= budget, $"{name} allocates {bytes:0} bytes, and its budget is {budget}.");
         }
+
+        // Busy cores can make a peer seem distant. A put then prepares instead of requesting that peer's ballot.
+        Task WhenPeersAreNear() => Eventually("no node seems distant to another", async () =>
+            (await Task.WhenAll(nodes.Alive.Select(node => nodes.Admin(node, "/admin/cluster"))))
+                .SelectMany(static cluster => cluster!.Value.GetProperty("members").EnumerateArray())
+                .All(static member => !member.TryGetProperty("round_trip_ms", out _)));
 
         async Task<double> Allocated()
         {
