@@ -10,8 +10,7 @@ namespace Dynamo.Simulation;
 /// <summary>Loses any subset of the disks some time after a backup, and restores them as the manual says.</summary>
 /// <remarks>
 /// It judges only what a client reads. Every key of the backup must be there unless it was deleted later, and a key
-/// whose partition has kept an owner must have its last value. A consistent key needs a majority for that, because
-/// accepting a loss merges the backups. No version of a consistent key may be issued twice.
+/// whose partition has kept an owner must have its last value. No version of a consistent key may be issued twice.
 /// </remarks>
 internal sealed class DisasterRun
 {
@@ -86,27 +85,69 @@ internal sealed class DisasterRun
         Await(() => Nodes.All(node => HasData(node) && !node.Machine!.View!.ConsistentTypes.IsEmpty), "the type");
         foreach (var key in _keys.Keys) Write(key, "first");
         if (_random.Chance(0.5)) ChangeKeys("second");
+        var lagging = _random.Chance(0.2) ? MissWrites() : null;
 
         // All nodes are copied at one instant, which is what the holds of a snapshot amount to.
-        foreach (var node in Nodes) _backups.Add(node, BackUp(node));
+        foreach (var node in Nodes.Where(node => node != lagging)) _backups.Add(node, BackUp(node));
         foreach (var history in _keys.Values) history.BackedUp = history.Last;
-        ChangeKeys("third");
-        for (var replaced = _random.Below(3); replaced > 0; replaced--) ReplaceDisk(Nodes[_random.Below(Nodes.Count)]);
+        if (lagging is null)
+        {
+            ChangeKeys("third");
+            for (var left = _random.Below(3); left > 0; left--) ReplaceDisk(Nodes[_random.Below(Nodes.Count)]);
+        }
 
-        var lost = ChooseLosses();
+        List<SimulatedNode> lost = [.. ChooseLosses().Where(node => node != lagging)];
+        LoseAndRestore(lost);
+
+        // The same disks may fail again before the next backup.
+        if (lost.Count < Nodes.Count && _random.Chance(0.2)) LoseAndRestore(lost);
+        foreach (var key in _keys.Keys.Where(IsConsistent)) Write(key, "fourth");
+    }
+
+    private void LoseAndRestore(List<SimulatedNode> lost)
+    {
         _simulator.Log("", $"the disks of {string.Join(", ", lost.Select(static node => node.Name))} are lost");
         foreach (var node in lost) _simulator.Kill(node, wipe: true);
+
+        // A power failure stops the survivors too.
+        if (_random.Chance(0.3))
+            foreach (var node in Nodes.Where(static node => node.Machine is not null)) _simulator.Kill(node);
         if (lost.Count == Nodes.Count) RestoreAll();
         else RestoreEach(lost);
         Await(() => Nodes.All(HasData), "the restore");
         foreach (var key in _keys.Keys) Verify(key, lost);
-        foreach (var key in _keys.Keys.Where(IsConsistent)) Write(key, "fourth");
     }
 
     // Few random subsets have all owners of a partition and still leave a node.
     private List<SimulatedNode> ChooseLosses() => _random.Chance(0.4)
         ? [.. _simulator.Ring.PreferenceList(new(_random.Below(Partitions)), NVal).Select(_simulator.NodeOf)]
         : [.. Nodes.OrderBy(_ => _random.Next()).Take(1 + _random.Below(Nodes.Count))];
+
+    // A survivor that lacks a key has not always reaped it. This node stays down until the others are restored.
+    private SimulatedNode MissWrites()
+    {
+        var node = Nodes[_random.Below(Nodes.Count)];
+        if (_random.Chance(0.5)) FailWritesAt(node);
+        _simulator.Log(node.Name.Name, "misses writes");
+        _simulator.Kill(node);
+        foreach (var key in _keys.Keys.Where(IsConsistent)) Write(key, _random.Chance(0.3) ? null : "missed");
+        return node;
+    }
+
+    // The node then reaps rows that only it has promised, which raises its ballot floor above those of the others.
+    private void FailWritesAt(SimulatedNode node)
+    {
+        foreach (var other in Nodes) _simulator.Network.Cut(node.Index, other.Index);
+        for (var i = 0; i < 2 * Partitions; i++)
+        {
+            var delete = new ConsistentWriteRequest(Key.Of(Type, "b", $"f{i}"), null, WriteCondition.None, new());
+            _simulator.Request(node, delete, static _ => { });
+        }
+
+        _simulator.Run(5 * Second);
+        foreach (var other in Nodes) _simulator.Network.Reconnect(node.Index, other.Index);
+        _simulator.Run(20 * Second);
+    }
 
     private void ChangeKeys(string text)
     {
@@ -140,7 +181,7 @@ internal sealed class DisasterRun
     private void RestoreEach(List<SimulatedNode> lost)
     {
         // A supervisor may have started the nodes with empty disks before the operator arrives.
-        if (_random.Chance(0.3))
+        if (_random.Chance(0.3) && lost.Count > 0)
         {
             StartSoon(lost);
             _simulator.Run(20 * Second);
@@ -153,7 +194,7 @@ internal sealed class DisasterRun
             node.Restoring.Replace(_backups[node]);
         }
 
-        StartSoon(lost);
+        StartSoon([.. Nodes.Where(static node => node.Machine is null)]);
         Await(() => lost.All(static node => node.Machine!.Restore is null or { IsOver: true }), "the imports");
         if (new MajorityFailure(_simulator).Accept() is { } stuck) throw new TimeoutException(stuck);
     }
@@ -201,10 +242,7 @@ internal sealed class DisasterRun
         var survivors = owners.Count(owner => !lost.Contains(_simulator.NodeOf(owner)));
         var read = string.Join('|', (Read(key) as Found)?.Siblings.Select(
             static sibling => Encoding.UTF8.GetString(sibling.Value!.Body.Span)) ?? []);
-        string?[] allowed = survivors == 0 ? [history.BackedUp]
-            : IsConsistent(key) && 2 * survivors <= owners.Length && history.Last is null ? [null, history.BackedUp]
-            : [history.Last];
-        if (!allowed.Contains(read.Length == 0 ? null : read))
+        if (read != ((survivors == 0 ? history.BackedUp : history.Last) ?? ""))
             _verdict.Add(Check, $"{key}, with {survivors} surviving owners, is '{read}'. It was '{history.BackedUp}' "
                 + $"in the backup, and last '{history.Last}'.");
     }
@@ -232,10 +270,11 @@ internal sealed class DisasterRun
     private Outcome Execute(Func<ClientRequest> create)
     {
         Outcome? outcome = null;
+        List<SimulatedNode> running = [.. Nodes.Where(static node => node.Machine is not null)];
         for (var limit = _simulator.Now + LivenessLimit; _simulator.Now < limit; _simulator.Run(Second / 2))
         {
             outcome = null;
-            _simulator.Request(Nodes[_random.Below(Nodes.Count)], create(), result => outcome = result);
+            _simulator.Request(running[_random.Below(running.Count)], create(), result => outcome = result);
             _simulator.Run(LivenessLimit, () => outcome is not null);
             if (outcome is { IsSuccess: true }) return outcome;
         }

@@ -1,3 +1,4 @@
+using Dynamo.Core.Membership;
 using Dynamo.Core;
 using Dynamo.Core.Replication;
 using Dynamo.Core.Restoring;
@@ -41,6 +42,8 @@ public sealed partial class VirtualCluster
         foreach (var type in Machine(node).View!.ConsistentTypes.Values)
             foreach (var name in store.Partitions().Select(type.GroupEntryName))
                 if (store.MetadataEntry(name) is { } state) changes.Add(new StoreChange.PutMetadata(name, state));
+        if (store.MetadataEntry(MembershipMachine.MetadataName) is { } history)
+            changes.Add(new StoreChange.PutMetadata(MembershipMachine.MetadataName, history));
         changes.Add(new StoreChange.PutMetadata(BackupMark.MetadataName, BackupMark.Of(Machine(node).View!, BootstrapConfig, Now).ToBytes()));
         copy.Enqueue(changes, static _ => { });
         return copy;

@@ -57,8 +57,14 @@ internal enum GroupFault
 /// <param name="IsSource">Whether it has sealed the previous epoch and still has its rows from it.</param>
 internal sealed record GroupReport(GroupConfiguration Configuration, GroupRole Role, bool IsSource)
 {
+    // Added to the flags if an age follows.
+    private const int HasAge = 16;
+
     /// <summary>The fault. Any but <see cref="GroupFault.Unmerged"/> appears only in surveys.</summary>
     public GroupFault Fault { get; init; }
+
+    /// <summary>The age of the rows, which appears only in the surveys for accepting a loss.</summary>
+    public RowAge Age { get; init; }
 
     /// <summary>Whether a voter of the configuration may copy the node's rows.</summary>
     public bool OffersRows => IsSource || Role == GroupRole.Active;
@@ -79,15 +85,22 @@ internal sealed record GroupReport(GroupConfiguration Configuration, GroupRole R
     public static GroupReport Read(ref WireReader from)
     {
         var (configuration, role) = (GroupConfiguration.Read(ref from), (GroupRole)from.Count((int)GroupRole.Resigned));
-        var flags = from.Count(((int)GroupFault.Restored << 1) | 1);
-        return new GroupReport(configuration, role, IsSource: (flags & 1) == 1) { Fault = (GroupFault)(flags >> 1) };
+        var flags = from.Count((2 * HasAge) - 1);
+        var fault = (GroupFault)((flags & ~HasAge) >> 1);
+        if (fault > GroupFault.Restored) from.Fail($"A group has the unknown fault {(int)fault}.");
+        return new GroupReport(configuration, role, IsSource: (flags & 1) == 1)
+        {
+            Fault = fault,
+            Age = (flags & HasAge) == 0 ? default : RowAge.Read(ref from),
+        };
     }
 
     public void Write(WireWriter to)
     {
         Configuration.Write(to);
         to.Count((int)Role);
-        to.Count(((int)Fault << 1) | (IsSource ? 1 : 0));
+        to.Count((Age == default ? 0 : HasAge) | ((int)Fault << 1) | (IsSource ? 1 : 0));
+        if (Age != default) Age.Write(to);
     }
 }
 

@@ -12,7 +12,7 @@ namespace Dynamo.Core.Contracts;
 internal sealed record GroupState(
     ulong VoterId, GroupReport Report, Ballot Floor = default, ConfigurationAcceptor Next = default)
 {
-    private const byte FormatVersion = 1;
+    private const byte FormatVersion = 1, FormatWithAge = 2;
 
     // Before the fault can be stored, a floor marks unmerged rows. A retired node has no other use for one.
     private static readonly Ballot UnmergedMark = Ballot.Of(epoch: 0, round: 1, voter: 0);
@@ -23,6 +23,24 @@ internal sealed record GroupState(
 
     /// <summary>Whether the store was active in this configuration under an earlier voter id. Not stored.</summary>
     public bool IsRestoredVoter { get; private init; }
+
+    /// <summary>The highest number of a removal to which the voter has consented in this epoch.</summary>
+    public Ballot Consent { get; init; }
+
+    /// <inheritdoc cref="RowAge"/>
+    /// <remarks>It omits what the role implies; see <see cref="CompleteThrough"/>.</remarks>
+    public RowAge Age { get; init; }
+
+    /// <inheritdoc cref="RowAge.CompleteThrough"/>
+    public Ballot CompleteThrough => Report.Role == GroupRole.Active
+        ? Ballot.Max(Age.CompleteThrough, RowAge.StartOf(Report.Configuration.Epoch))
+        : Report.IsSource ? Age.CompleteThrough
+        : default;
+
+    /// <summary>The position that a backup with this state has, or none if that is unknown.</summary>
+    public Ballot BackupPosition => Report.Role is GroupRole.Syncing or GroupRole.Active or GroupRole.Resigned
+        ? Ballot.Max(Consent, RowAge.StartOf(Report.Configuration.Epoch))
+        : Age.BackedUpAt;
 
     /// <summary>Reads a group's state from the store.</summary>
     /// <exception cref="StoreFailedException">The entry cannot be read.</exception>
@@ -47,21 +65,32 @@ internal sealed record GroupState(
             Role = state.Report.Role == GroupRole.None ? GroupRole.None : GroupRole.Retired,
             IsSource = false,
         };
-        return new GroupState(self.Id, report) { IsRestoredVoter = state.Report.Role == GroupRole.Active };
+
+        // Only an import vouches for a position. The entry of a salvaged store may be older than its rows.
+        return new GroupState(self.Id, report)
+        {
+            IsRestoredVoter = state.Report.Role == GroupRole.Active,
+            Age = state.VoterId == 0 ? state.Age : default,
+        };
     }
 
     /// <summary>Returns the state of a group whose rows come from a backup. No store has the voter id 0.</summary>
-    public static GroupState Retired(GroupConfiguration configuration) =>
-        new(VoterId: 0, new GroupReport(configuration, GroupRole.Retired, IsSource: false));
+    public static GroupState Retired(GroupConfiguration configuration, Ballot backedUpAt = default) =>
+        new(VoterId: 0, new GroupReport(configuration, GroupRole.Retired, IsSource: false))
+        {
+            Age = new RowAge(CompleteThrough: default, backedUpAt),
+        };
 
     /// <summary>Decodes an entry, or returns null if it is invalid.</summary>
     public static GroupState? Decode(ReadOnlySpan<byte> bytes)
     {
         var from = new WireReader(bytes);
-        if (from.Byte() != FormatVersion) return null;
+        var format = from.Byte();
+        if (format is not (FormatVersion or FormatWithAge)) return null;
         var state = new GroupState(
             from.Fixed64(), GroupReport.Read(ref from), from.Ballot(),
             ConfigurationAcceptor.Read(ref from));
+        if (format == FormatWithAge) state = state with { Consent = from.Ballot(), Age = RowAge.Read(ref from) };
         from.End();
         return from.Failed ? null : state;
     }
@@ -69,16 +98,27 @@ internal sealed record GroupState(
     public byte[] Encode()
     {
         var to = new WireWriter();
-        to.Byte(FormatVersion);
+        var hasAge = !Consent.IsNone || Age != default;
+        to.Byte(hasAge ? FormatWithAge : FormatVersion);
         to.Fixed64(VoterId);
         Report.Write(to);
         to.Ballot(Floor);
         Next.Write(to);
+        if (hasAge)
+        {
+            to.Ballot(Consent);
+            Age.Write(to);
+        }
+
         return to.ToArray();
     }
 
-    public GroupState WithRole(GroupRole role, bool isSource) =>
-        this with { Report = Report with { Role = role, IsSource = isSource }, IsRestoredVoter = false };
+    public GroupState WithRole(GroupRole role, bool isSource) => this with
+    {
+        Report = Report with { Role = role, IsSource = isSource },
+        IsRestoredVoter = false,
+        Age = Age with { BackedUpAt = BackedUpAtIn(role) },
+    };
 
     /// <summary>Returns the state after learning a later configuration, which seals the current epoch.</summary>
     public GroupState Adopt(GroupConfiguration next, Voter self)
@@ -90,7 +130,10 @@ internal sealed record GroupState(
 
         // An empty store that stood in for the expected one would complete the merge without its rows.
         var isSource = isCurrent || (next.IsForced && !next.ExpectsOtherStoreThan(self));
-        return new GroupState(VoterId, new GroupReport(next, role, isSource));
+        return new GroupState(VoterId, new GroupReport(next, role, isSource))
+        {
+            Age = new RowAge(isCurrent ? CompleteThrough : default, BackedUpAtIn(role)),
+        };
     }
 
     /// <summary>Returns whether a later configuration shows that a forced merge has left this store out.</summary>
@@ -133,4 +176,8 @@ internal sealed record GroupState(
         GroupRole.Retired when !Report.Configuration.IsForced => WithRole(GroupRole.Retired, isSource: false),
         _ => this,
     };
+
+    // In any other role, the rows of a backup are being discarded or mixed with later ones.
+    private Ballot BackedUpAtIn(GroupRole role) =>
+        role is GroupRole.Retired or GroupRole.Clearing ? Age.BackedUpAt : default;
 }

@@ -15,6 +15,7 @@ internal static class Upgrades
         "Resending the .NET client's writes when a node stops responding",
         "ReindexAsync in ordinary buckets",
         "Backups that restore a whole cluster without accept-loss",
+        "Restores that keep deleted consistent keys deleted if one of their owners survives",
         "Rollback detection for ordinary buckets",
         "Transactional reads of missing keys that write nothing",
         "Consistent queries of a local index that do not read the whole item collection",

@@ -109,9 +109,9 @@ internal static class MessageTable
         Wire(103, PaxosAccept.Read, To.Consensus, Request | VoterWrite),
         Wire(104, PaxosRead.Read, To.Consensus, Request | VoterRead),
         Wire(105, PaxosReply.Read, To.Consensus, Request),
-        Wire(106, TombstoneCheck.Read, To.Consensus),
+        Wire(106, TombstoneCheck.Read, static m => new(To.Consensus) { Level = RowAge.LevelIf(!m.Number.IsNone) }),
         Wire(107, TombstoneCheckReply.Read, To.Consensus),
-        Wire(108, TombstoneRemove.Read, To.Consensus),
+        Wire(108, TombstoneRemove.Read, static m => new(To.Consensus) { Level = RowAge.LevelIf(!m.Number.IsNone) }),
         Wire(109, GroupStatus.Read, To.Consensus),
         Wire(110, ConfigurationVote.Read, To.Consensus),
         Wire(111, ConfigurationVoteReply.Read, To.Consensus),
@@ -120,7 +120,10 @@ internal static class MessageTable
         Wire(114, VoterProbe.Read, To.Consensus),
         Wire(115, VoterProbeReply.Read, To.Consensus),
         Wire(116, GroupSurvey.Read, To.Consensus),
-        Wire(117, GroupSurveyReply.Read, static m => new(SurveyId.Is(m.Id) ? To.Coordinator : To.Consensus)),
+        Wire(117, GroupSurveyReply.Read, static m => new(SurveyId.Is(m.Id) ? To.Coordinator : To.Consensus)
+        {
+            Level = RowAge.LevelIf(!m.Reports.IsDefault && m.Reports.Any(static report => report.Age != default)),
+        }),
         Wire(118, BallotRequest.Read, To.Consensus, Request | VoterWrite),
         Wire(119, TransactionHeartbeat.Read, To.Consensus, Request),
         Wire(120, DurabilityQuery.Read, To.Membership),
@@ -134,7 +137,7 @@ internal static class MessageTable
         Wire(152, TopGet.Read, To.Telemetry),
         Wire(153, TopGetReply.Read, To.Telemetry),
 
-        // Epochs, rollbacks, catch-up and version ages.
+        // Epochs, rollbacks, catch-up, version ages and the numbers of removals.
         Wire(165, EpochRaise.Read, To.Consensus),
         Wire(180, MarkReport.Read, To.Consensus),
         Wire(181, MarkReply.Read, To.Consensus),
@@ -149,6 +152,7 @@ internal static class MessageTable
         Wire(193, AcceptsReply.Read, To.Consensus),
         Wire(195, VersionAgeGet.Read, To.Consensus, Request),
         Wire(196, VersionAgeReply.Read, To.Coordinator, Request),
+        Wire(197, TombstoneCheckRefusal.Read, static _ => new(To.Consensus) { Level = RowAge.Level }),
 
         // Bucket properties, drains, disks and healing.
         Wire(200, PropertySync.Read, To.Gossip),
@@ -188,6 +192,7 @@ internal static class MessageTable
         Local<EmptyPartitions>(To.Coordinator),
         Local<AcceptLoss>(To.Consensus),
         Local<AcknowledgeRestore>(To.Sync),
+        Local<RestoredRowsIgnored>(To.Sync),
         Local<RowDamaged>(static m => m.IsOrdinary ? new(To.Replica, None, m.Partition) : new(To.Consensus)),
         Local<HeldMessage>(To.Consensus),
         Local<PrefetchCompleted>(To.Consensus),

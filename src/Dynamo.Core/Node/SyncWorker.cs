@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Dynamo.Core.Admission;
 using Dynamo.Core.AntiEntropy;
+using Dynamo.Core.Consensus;
 using Dynamo.Core.Linking;
 using Dynamo.Core.Replication;
 using Dynamo.Core.Restoring;
@@ -200,6 +201,9 @@ internal sealed class SyncWorker : INodeMachine
             case CopyGetReply or CopyPutReply:
                 _copies.OnMessage(from, message, now);
                 AdvanceCopies(now, effects);
+                return;
+            case RestoredRowsIgnored ignored:
+                _restoreReport.OnRowsIgnored(ignored.Type, effects);
                 return;
             case AcknowledgeRestore acknowledge:
                 _restoreReport.Acknowledge(acknowledge.Id, IsRestoring, effects);

@@ -6,13 +6,15 @@ namespace Dynamo.Core.Restoring;
 /// <remarks>
 /// The node gets its voter id only afterwards. Until then no group is loaded, so nothing else touches these rows.
 /// The groups then start as retired, like those of any store with a new voter id: the rows are never voted with, and
-/// are deleted as soon as the group turns out not to need them.
+/// are deleted as soon as the group turns out not to need them. A merge ignores them if a survivor has a later
+/// <see cref="RowAge"/>.
 /// </remarks>
 internal sealed class ConsistentImport(INodeStore backup, INodeStore store, Func<RequestId> nextId)
 {
     private const int PageSize = 256;
 
     private Queue<(ConsistentType Type, PartitionId Partition)>? _groups;
+    private List<ConsistentType>? _types;
     private Key? _cursor;
     private (WriteId Id, Key Last, int Rows)? _write;
 
@@ -34,7 +36,7 @@ internal sealed class ConsistentImport(INodeStore backup, INodeStore store, Func
             : new(view.ConsistentTypes.Values.SelectMany(_ => backup.Partitions(), static (type, p) => (type, p)));
         while (_write is null && _groups.TryPeek(out var group))
         {
-            if (TryWritePage(group.Type, group.Partition, isSameRing, effects)) return;
+            if (TryWritePage(view, group.Type, group.Partition, isSameRing, effects)) return;
             _groups.Dequeue();
             _cursor = null;
         }
@@ -51,7 +53,8 @@ internal sealed class ConsistentImport(INodeStore backup, INodeStore store, Func
         return true;
     }
 
-    private bool TryWritePage(ConsistentType type, PartitionId partition, bool isSameRing, Effects effects)
+    private bool TryWritePage(
+        ClusterView view, ConsistentType type, PartitionId partition, bool isSameRing, Effects effects)
     {
         // The buckets of a type are adjacent in key order.
         var prefix = TypedBucket.OfType(type.Name);
@@ -61,18 +64,31 @@ internal sealed class ConsistentImport(INodeStore backup, INodeStore store, Func
 
         List<StoreChange> rows = [.. page.Where(static row => ConsistentRow.Is(row.Stored.Record))
             .Select(row => new StoreChange.PutRecord(partition, row.Key, row.Stored))];
-        var state = GroupState.Retired(ConfigurationOf(type, partition, isSameRing));
+        var state = StateOf(view, type, partition, isSameRing);
         var id = new WriteId(nextId().Value);
         effects.Write(id, [.. rows, new StoreChange.PutMetadata(type.GroupEntryName(partition), state.Encode())]);
         _write = (id, page[^1].Key, rows.Count);
         return true;
     }
 
-    // The backup's epoch keeps a forced one above the ballots of its rows. A backup of another ring may be from an
-    // earlier cluster with a type of the same name, whose configurations must not spread in this one.
-    private GroupConfiguration ConfigurationOf(ConsistentType type, PartitionId partition, bool isSameRing) =>
-        isSameRing && backup.MetadataEntry(type.GroupEntryName(partition)) is { } bytes
-            && GroupState.Decode(bytes.Span) is { } state
-            ? state.Report.Configuration
-            : GroupConfiguration.Initial(type);
+    private GroupState StateOf(ClusterView view, ConsistentType type, PartitionId partition, bool isSameRing)
+    {
+        var saved = backup.MetadataEntry(type.GroupEntryName(partition)) is { } bytes
+            ? GroupState.Decode(bytes.Span)
+            : null;
+
+        // The backup's epoch keeps a forced one above the ballots of its rows. A backup of another ring may be from an
+        // earlier cluster with a type of the same name, whose configurations must not spread in this one.
+        var configuration = (isSameRing ? saved?.Report.Configuration : null) ?? GroupConfiguration.Initial(type);
+
+        // A type that was created again has another creator, and its positions say nothing about the backup.
+        var hasPosition = view.WireLevel >= RowAge.Level && (_types ??= ReadTypes()).Contains(type);
+        return GroupState.Retired(configuration, hasPosition ? saved?.BackupPosition ?? default : default);
+    }
+
+    private List<ConsistentType> ReadTypes()
+    {
+        var reader = new WireReader(backup.MetadataEntry(MembershipMachine.MetadataName).GetValueOrDefault().Span);
+        return [.. MembershipHistory.Read(ref reader)?.Fold().Current.ConsistentTypes.Values ?? []];
+    }
 }

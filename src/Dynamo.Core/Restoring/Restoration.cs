@@ -17,7 +17,7 @@ namespace Dynamo.Core.Restoring;
 /// member reports its latest removal and promises not to execute any that was agreed on earlier. The records that the
 /// <see cref="RestoreFilter"/> then admits are merged like any replica write. Until the restore ends, this node vetoes
 /// all reaping (<see cref="ReapStage.IdleSync"/>), so no removal can happen between the check and the merge.
-/// Consistent rows need no such check, and are copied first (<see cref="ConsistentImport"/>).
+/// Consistent rows are checked only if a loss is accepted, and are copied first (<see cref="ConsistentImport"/>).
 /// Source: none; Dynamo (SOSP 2007) does not discuss backups.
 /// </remarks>
 internal sealed class Restoration
@@ -27,6 +27,7 @@ internal sealed class Restoration
     private static readonly TimeSpan GossipTime = TimeSpan.FromSeconds(5);
     private readonly NodeId _self;
     private readonly INodeStore _backup;
+    private readonly INodeStore? _store;
     private readonly Func<RequestId> _nextId;
     private readonly RestoreFilter _filter;
     private readonly RestorePages _pages;
@@ -56,6 +57,7 @@ internal sealed class Restoration
         if (store is not null) _import = new ConsistentImport(backup, store, nextId);
         _self = self;
         _backup = backup;
+        _store = store;
         _nextId = nextId;
         _filter = new RestoreFilter(self, backup);
         _level = LevelNegotiation.StoredIn(backup);
@@ -215,10 +217,12 @@ internal sealed class Restoration
         _reaped.Clear();
     }
 
-    // The report must be durable before the backup is removed. The restore command may have begun it in the backup.
+    // The report must be durable before the backup is removed. The restore command may have begun it in the backup,
+    // and a loss that was accepted meanwhile in the store.
     private void StoreReport(Effects effects)
     {
-        List<string> notes = [.. RestoreReport.In(_backup), .. _filter.Notes(_view!)];
+        var stored = _store is null ? [] : RestoreReport.In(_store);
+        List<string> notes = [.. RestoreReport.In(_backup).Concat(_filter.Notes(_view!)).Union(stored)];
         if (notes.Count == 0)
         {
             Finish(notes, effects);

@@ -56,6 +56,25 @@ internal sealed class RestoreReport(NodeId self, INodeStore store, Func<RequestI
         }
     }
 
+    /// <summary>Notes that a forced merge leaves out restored rows of a type, unless that is noted already.</summary>
+    public void OnRowsIgnored(string type, Effects effects)
+    {
+        var note = $"Its backup of the {TableType.Phrase(type)} was left out of the partitions in which a surviving "
+            + "owner has later data, so that deleted keys stay deleted. A write that never reached that owner is "
+            + "missing; 'dynamo copy --from BACKUP' recovers it, along with the deleted keys.";
+        try
+        {
+            var notes = In(store);
+            if (notes.Contains(note)) return;
+            effects.Write(new WriteId(nextId().Value), [Change([.. notes, note])]);
+            Announce(self, [.. notes, note], effects);
+        }
+        catch (StoreFailedException fault)
+        {
+            effects.Observe(new Observation.StoreFailed(fault.Message));
+        }
+    }
+
     /// <summary>Erases the notes, and responds to the coordinator once that is durable.</summary>
     public void Acknowledge(RequestId request, bool isRestoring, Effects effects)
     {

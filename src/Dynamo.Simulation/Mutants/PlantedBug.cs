@@ -227,6 +227,10 @@ internal sealed class PlantedBug
         .. SpillMutant.All,
         Of<RestoreWithoutClosure>("restore-without-closure", FaultProfile.Streams,
             "a restore undoes only the changes after its cut"),
+        Of<RestoreReapedKeys>("restore-reaped-keys", FaultProfile.Disaster,
+            "a forced merge takes the keys that a surviving voter has reaped from the backups"),
+        Of<RestoreOmitsMissedKeys>("restore-omits-missed-keys", FaultProfile.Disaster,
+            "a forced merge ignores backups that have writes which a surviving voter has missed"),
         Of<RestoreWithoutChecks>("restore-without-checks", FaultProfile.Streams,
             "a restore keeps a transaction whose checked value it undoes"),
     ];

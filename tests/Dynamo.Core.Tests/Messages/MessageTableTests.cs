@@ -36,7 +36,7 @@ public sealed class MessageTableTests
     [Fact]
     public void Exactly_these_messages_wait_for_the_upgrade_to_be_finalized() =>
         Assert.Equal(
-            "CollectionTermsGet CollectionTermsReply StoreMark StoreMarkReply",
+            "CollectionTermsGet CollectionTermsReply StoreMark StoreMarkReply TombstoneCheckRefusal",
             Names(static m => m.Describe().Level > FormatLevel.Floor));
 
     [Fact]

@@ -1,4 +1,5 @@
 using Dynamo.Core.Consensus;
+using Dynamo.Core.Restoring;
 using Dynamo.Storage;
 using static Dynamo.Core.Tests.ConsistentCluster;
 
@@ -52,6 +53,93 @@ public sealed class ConsistentRestoreTests
 
         AcceptLoss(c, survivor);
         Assert.All(Keys, key => Assert.Equal("new", c.Read(survivor, key)));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Keys_that_a_survivor_has_reaped_stay_deleted_and_the_restored_nodes_report_it(bool changesEpoch)
+    {
+        var c = new ConsistentCluster();
+        var (first, second, survivor) = (c.Owners[0], c.Owners[1], c.Owners[2]);
+        PutAll(c, first, "old");
+        var (one, two) = (c.Cluster.TakeBackup(first), c.Cluster.TakeBackup(second));
+        foreach (var key in Keys[..20]) c.Put(first, text: null, key);
+        c.RunUntil(() => !Keys[..20].Any(key => c.RowAt(survivor, key).Exists));
+        if (changesEpoch) c.Restart(survivor, wipe: true);
+        c.Settle();
+
+        // The second time, the survivor's epoch is a forced one.
+        for (var i = 0; i < 2; i++)
+        {
+            Restore(c, first, one);
+            Restore(c, second, two);
+            c.Run(20);
+            AcceptLoss(c, survivor);
+
+            Assert.All(Keys[..20], key => Assert.Null(c.Read(first, key)));
+            Assert.All(Keys[20..], key => Assert.Equal("old", c.Read(first, key)));
+            Assert.Contains("accounts was left out", Assert.Single(RestoreReport.In(c.Cluster.Store(first))));
+        }
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Inserts_that_a_survivor_has_missed_are_recovered_whatever_it_reaped_before(bool isRemovalLost)
+    {
+        var c = new ConsistentCluster();
+        var (first, second, survivor) = (c.Owners[0], c.Owners[1], c.Owners[2]);
+        Key[] earlier = [.. Enumerable.Range(0, 40).Select(static i => KeyOf($"e{i}"))];
+        foreach (var key in earlier)
+            for (var i = 0; i < 5; i++) c.Put(first, i < 4 ? "earlier" : null, key);
+
+        // The other two consent to the removals, but only the survivor stores them.
+        c.Cluster.InterceptWrite = (node, changes) =>
+            isRemovalLost && node != survivor && changes.Any(static change => change is StoreChange.RemoveRecord)
+                ? new WriteResult("The disk has failed.")
+                : null;
+        c.RunUntil(() => earlier.Any(key => !c.RowAt(survivor, key).Exists));
+        if (!isRemovalLost) c.Run(20);
+        c.Cluster.Kill(survivor);
+        c.Cluster.InterceptWrite = static (_, _) => null;
+        c.Run(20);
+        PutAll(c, first, "missed");
+        var (one, two) = (c.Cluster.TakeBackup(first), c.Cluster.TakeBackup(second));
+
+        Restore(c, first, one);
+        Restore(c, second, two);
+        c.Cluster.Start(survivor);
+        c.Run(60);
+        AcceptLoss(c, survivor);
+
+        Assert.All(Keys, key => Assert.Equal("missed", c.Read(survivor, key)));
+        Assert.Empty(RestoreReport.In(c.Cluster.Store(first)));
+    }
+
+    [Fact]
+    public void A_survivor_of_a_cluster_that_started_again_empty_does_not_supersede_the_backups()
+    {
+        var c = new ConsistentCluster();
+        var (first, second, survivor) = (c.Owners[0], c.Owners[1], c.Owners[2]);
+        PutAll(c, first, "old");
+        var (one, two) = (c.Cluster.TakeBackup(first), c.Cluster.TakeBackup(second));
+        foreach (var node in c.Cluster.Nodes) c.Cluster.Kill(node, wipe: true);
+        foreach (var node in c.Cluster.Nodes) c.Cluster.Start(node);
+        c.Run(20);
+        var properties = new BucketProperties { Consistent = true, NVal = 3 };
+        Assert.IsType<Stored>(
+            c.Cluster.SetProperties(c.Cluster.Nodes[0], TypedBucket.OfType(ConsistentCluster.Type), properties));
+        c.Settle();
+        c.Restart(first, wipe: true);
+        c.Settle();
+
+        Restore(c, first, one);
+        Restore(c, second, two);
+        c.Run(60);
+        AcceptLoss(c, survivor);
+
+        Assert.All(Keys, key => Assert.Equal("old", c.Read(survivor, key)));
     }
 
     [Fact]

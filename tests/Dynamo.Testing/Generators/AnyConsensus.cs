@@ -34,9 +34,10 @@ internal static class AnyConsensus
         r => new PaxosReply(Any.Id(r), (Vote)r.Below(3), Ballot(r), Ballot(r), Any.Record(r)),
         r => new VersionAgeGet(Any.Id(r), Any.Key(r), Ballot(r).Value),
         r => new VersionAgeReply(Any.Id(r), TimeSpan.FromTicks(r.Below(1 << 30))),
-        r => new TombstoneCheck(Any.Id(r), Group(r), Epoch(r), Any.Many(r, 4, Tombstone)),
+        r => new TombstoneCheck(Any.Id(r), Group(r), Epoch(r), Any.Many(r, 4, Tombstone)) { Number = MaybeBallot(r) },
+        r => new TombstoneCheckRefusal(Any.Id(r), Ballot(r)),
         r => new TombstoneCheckReply(Any.Id(r), Any.Many(r, 4, static x => x.Below(256))),
-        r => new TombstoneRemove(Group(r), Epoch(r), Any.Many(r, 4, Tombstone)),
+        r => new TombstoneRemove(Group(r), Epoch(r), Any.Many(r, 4, Tombstone)) { Number = MaybeBallot(r) },
         r => new GroupStatus(Group(r), Report(r), r.Chance(0.5)),
         r => new ConfigurationVote(Any.Id(r), Group(r), Ballot(r), MaybeConfiguration(r)),
         r => new ConfigurationVoteReply(
@@ -62,10 +63,13 @@ internal static class AnyConsensus
         r => new VoterProbeReply(Any.Id(r), r.Next(), r.Chance(0.5)),
         r => new EpochRaise(Group(r).Type, Epoch(r)),
         r => new GroupSurvey(Any.Id(r), Group(r)),
-        r => new GroupSurveyReply(Any.Id(r), r.Next(), Any.Many(r, 3, Report)),
+        r => new GroupSurveyReply(
+            Any.Id(r), r.Next(), Any.Many(r, 3, static r => Report(r) with { Age = new(MaybeBallot(r), MaybeBallot(r)) })),
     ];
 
     private static Ballot Ballot(Prng r) => new((long)(r.Next() >> (1 + r.Below(60))));
+
+    private static Ballot MaybeBallot(Prng r) => r.Chance(0.5) ? Ballot(r) : default;
 
     private static int Epoch(Prng r) => r.Below(Core.Contracts.Ballot.MaxEpoch);
 

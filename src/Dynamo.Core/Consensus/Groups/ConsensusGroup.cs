@@ -116,6 +116,18 @@ internal sealed class ConsensusGroup
         }
     }
 
+    /// <summary>The report for a survey that may lead to a forced merge.</summary>
+    public GroupReport LossReport
+    {
+        get
+        {
+            var report = SurveyReport;
+            if (_node.View.WireLevel < RowAge.Level) return report;
+            var isIntact = report.Fault == GroupFault.None && report.Role == Role && report.OffersRows;
+            return report with { Age = State.Age with { CompleteThrough = isIntact ? State.CompleteThrough : default } };
+        }
+    }
+
     public GroupRows Rows { get; }
 
     public RowRepair Repair { get; }
@@ -225,6 +237,7 @@ internal sealed class ConsensusGroup
         var keepsRows = State.IsMissedBy(configuration, _node.Voter, isSynced) && Rows.MayExist()
             && (State.IsUnmerged || (IsMember && !followsRestore));
         var next = keepsRows ? State.KeepUnmerged(configuration) : State.Adopt(configuration, _node.Voter);
+        if (_node.View.FormatLevel < RowAge.Level && State.Age == default) next = next with { Age = default };
         var rows = next.Report.IsSource ? LogGeneration.OnAdopted(this, configuration, _node.View) : [];
         if (rows is not null) ChangeRole(next, rows);
     }
@@ -326,6 +339,7 @@ internal sealed class ConsensusGroup
             _ => null,
         };
         _transfer?.WakeAt(_node.Now);
+        if (Rows.AreStale && !State.Age.BackedUpAt.IsNone) _node.Send(_node.Self, new RestoredRowsIgnored(Id.Type));
         if (IsServing) Comparison.Start(saved);
         if (IsServing && saved is not null) Saved.Start(saved);
         if (IsServing) Peers.Announce();

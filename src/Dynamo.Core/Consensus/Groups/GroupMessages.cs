@@ -126,5 +126,8 @@ internal sealed record GroupSurveyReply(RequestId Id, ulong VoterId, ImmutableAr
     }
 }
 
+/// <summary>A node-local notice that a forced merge leaves out rows of a type that came from a backup.</summary>
+internal sealed record RestoredRowsIgnored(string Type) : Message;
+
 /// <summary>A node-local request to restart a type's lost groups, answered by <see cref="ForwardReply"/>.</summary>
 internal sealed record AcceptLoss(RequestId Id, string Type, TimeSpan Remaining, bool OnlyWaits = false) : Message;

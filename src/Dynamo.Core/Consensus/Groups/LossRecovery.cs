@@ -172,34 +172,13 @@ internal sealed class LossRecovery(
 
         // The members respond at different times, so a single survey may mistake a reconfiguration for a loss.
         if (_lostIn.GetValueOrDefault(partition, -1) == latest.Epoch)
-            _confirmed[partition] = (group, StaleMembers(group, replies, offset));
+            _confirmed[partition] = (group, StaleSources.Of(group, replies, offset));
         _lostIn[partition] = latest.Epoch;
         _hasFoundLoss = true;
         return null;
 
         NodeId MemberWith(GroupFault fault) =>
             replies.Keys.FirstOrDefault(member => replies[member].Reports[offset].Fault == fault);
-    }
-
-    // An active voter has every value of the earlier epochs, except those that were deleted and reaped since. The rows
-    // of a former voter could only bring those back. A voter's restored rows may be newer, and are merged.
-    // One restored voter proves less than an active one, because its restore omits rows that newer backups supersede.
-    private static NodeId[] StaleMembers(GroupCensus group, Dictionary<NodeId, GroupSurveyReply> replies, int offset)
-    {
-        var latest = group.Latest;
-        var hasSurvivor = group.IsLost && latest.Epoch > 0 && (latest.Nodes.Any(group.IsHeldBy) || group.IsRestored);
-        return hasSurvivor ? [.. replies.Keys.Where(IsStale)] : [];
-
-        bool IsStale(NodeId member)
-        {
-            var (reply, store) = (replies[member], new Voter(member, replies[member].VoterId));
-            var report = reply.Reports[offset];
-            var isBehind = !report.Configuration.Equals(latest);
-            if (report.Role == GroupRole.None || reply.IsUnmerged(offset)
-                || (isBehind && latest.FollowsMergeSince(report.Configuration, store))) return false;
-            var mustClear = isBehind ? !report.HasRowsFor(latest, member) : report.Role == GroupRole.Clearing;
-            return latest.IndexOf(member) < 0 || (mustClear && latest.Voters.Contains(store));
-        }
     }
 
     // No reader may see a forced group and then the old generation, even if this node dies. If the generation's own

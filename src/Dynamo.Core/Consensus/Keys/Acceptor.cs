@@ -150,6 +150,7 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
 
         // Reaping would raise the floor above the inserts that are yet to be replayed, and each would need a round.
         if (node.JournalReader.IsReading || group.Comparison.IsFillingGap) return;
+        if (!check.Number.IsNone && !TryConsent(from, check)) return;
 
         ImmutableArray<int> vetoed =
             [.. Enumerable.Range(0, check.Tombstones.Length).Where(i => !MayRemove(check.Tombstones[i]))];
@@ -178,8 +179,9 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
 
         // One transaction removes the rows and raises the floor, so no crash can lose a promise.
         if (changes.Count == 0 || !group.Serves(remove.Epoch)) return;
+        var age = group.State.Age with { CompleteThrough = Ballot.Max(group.State.Age.CompleteThrough, remove.Number) };
         _queuedFloors++;
-        group.Save(group.State with { Floor = floor }, changes, () => _queuedFloors--);
+        group.Save(group.State with { Floor = floor, Age = age }, changes, () => _queuedFloors--);
     }
 
     /// <summary>Returns a row's promise. The floor stands in for the promises of the rows that were removed.</summary>
@@ -197,6 +199,21 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
     // flight, and the voters have agreed to forget the key on the assumption that no such accept can succeed.
     private bool BreaksPromise(ConsistentRow row, Ballot ballot) =>
         row.Exists ? ballot < row.Promised : ballot <= group.State.Floor;
+
+    // After a numbered removal, each voter's rows supersede the earlier backups of the others. That needs every voter
+    // to have caught up, including one that does not know yet that it has missed accepts.
+    private bool TryConsent(NodeId from, TombstoneCheck check)
+    {
+        if (group.Configuration.Nodes.Any(node.Journal.IsUnreadBy)) return false;
+        if (check.Number <= group.State.Consent)
+        {
+            node.Send(from, new TombstoneCheckRefusal(check.Id, group.State.Consent));
+            return false;
+        }
+
+        group.Save(group.State with { Consent = check.Number }, []);
+        return true;
+    }
 
     private bool MayRemove(Tombstone tombstone)
     {

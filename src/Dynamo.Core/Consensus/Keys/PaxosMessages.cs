@@ -108,14 +108,20 @@ internal readonly record struct Tombstone(Key Key, Ballot Accepted)
 internal sealed record TombstoneCheck(RequestId Id, GroupId Group, int Epoch, ImmutableArray<Tombstone> Tombstones)
     : Message, IGroupMessage
 {
+    /// <summary>The number of the removal, or none below <see cref="RowAge.Level"/>.</summary>
+    public Ballot Number { get; init; }
+
     internal static TombstoneCheck Read(ref WireReader from) =>
-        new(from.Id(), from.Group(), from.Count(Ballot.MaxEpoch), from.Page(Tombstone.Read));
+        new(from.Id(), from.Group(), NumberedEpoch.Read(ref from, out var number), from.Page(Tombstone.Read))
+        {
+            Number = number,
+        };
 
     internal override void Write(WireWriter to)
     {
         to.Id(Id);
         to.Group(Group);
-        to.Count(Epoch);
+        NumberedEpoch.Write(to, Epoch, Number);
         to.List(Tombstones, Tombstone.Write);
     }
 }
@@ -132,17 +138,59 @@ internal sealed record TombstoneCheckReply(RequestId Id, ImmutableArray<int> Vet
     }
 }
 
+/// <summary>The response to a <see cref="TombstoneCheck"/> whose number is too low.</summary>
+/// <param name="Id">The request id.</param>
+/// <param name="Consent">The voter's <see cref="GroupState.Consent"/>, which the next number must exceed.</param>
+internal sealed record TombstoneCheckRefusal(RequestId Id, Ballot Consent) : Message, IConsensusResponse
+{
+    internal static TombstoneCheckRefusal Read(ref WireReader from) => new(from.Id(), from.Ballot());
+
+    internal override void Write(WireWriter to)
+    {
+        to.Id(Id);
+        to.Ballot(Consent);
+    }
+}
+
 /// <summary>An instruction to remove tombstones that no voter has vetoed.</summary>
 internal sealed record TombstoneRemove(GroupId Group, int Epoch, ImmutableArray<Tombstone> Tombstones)
     : Message, IGroupMessage
 {
+    /// <inheritdoc cref="TombstoneCheck.Number"/>
+    public Ballot Number { get; init; }
+
     internal static TombstoneRemove Read(ref WireReader from) =>
-        new(from.Group(), from.Count(Ballot.MaxEpoch), from.Page(Tombstone.Read));
+        new(from.Group(), NumberedEpoch.Read(ref from, out var number), from.Page(Tombstone.Read)) { Number = number };
 
     internal override void Write(WireWriter to)
     {
         to.Group(Group);
-        to.Count(Epoch);
+        NumberedEpoch.Write(to, Epoch, Number);
         to.List(Tombstones, Tombstone.Write);
+    }
+}
+
+/// <summary>The encoding of an epoch together with the optional number of a removal.</summary>
+internal static class NumberedEpoch
+{
+    // This takes the place of the epoch if both follow.
+    private const int HasNumber = Ballot.MaxEpoch + 1;
+
+    public static int Read(ref WireReader from, out Ballot number)
+    {
+        var first = from.Count(HasNumber);
+        number = first == HasNumber ? from.Ballot() : default;
+        return first == HasNumber ? from.Count(Ballot.MaxEpoch) : first;
+    }
+
+    public static void Write(WireWriter to, int epoch, Ballot number)
+    {
+        if (!number.IsNone)
+        {
+            to.Count(HasNumber);
+            to.Ballot(number);
+        }
+
+        to.Count(epoch);
     }
 }

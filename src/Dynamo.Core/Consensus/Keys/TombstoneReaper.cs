@@ -21,6 +21,9 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
     private readonly SortedSet<int> _vetoed = [];
     private ImmutableArray<Tombstone> _batch = [];
     private VoteCount _responses;
+
+    // The number of the batch's removal. Between batches, it is the one that the next has to exceed.
+    private Ballot _number;
     private int _timeouts, _tombstones;
     private Instant _nextHurry;
     private readonly TombstoneOverflow _overflow = new(node, group);
@@ -135,13 +138,23 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
         }
 
         _vetoed.Clear();
-        var check = new TombstoneCheck(NewRequest(), group.Id, group.Configuration.Epoch, _batch);
+        _number = NextNumber();
+        var check = new TombstoneCheck(NewRequest(), group.Id, group.Configuration.Epoch, _batch) { Number = _number };
         _responses = Node.Broadcast(group.Configuration, check);
         WakeAfter(Interval + (Node.TimeoutFor(group.Configuration) * ConsensusNode.TimeoutFactor(_timeouts)));
     }
 
     public override void OnResponse(NodeId from, Message response)
     {
+        // A voter that has consented to this very number has received the check twice.
+        if (response is TombstoneCheckRefusal refusal && refusal.Consent > _number)
+        {
+            _number = refusal.Consent;
+            _batch = [];
+            ForgetRequest();
+            WakeAfter(IsCrowded ? HurryEvery : NextAttemptDelay);
+        }
+
         if (response is not TombstoneCheckReply reply || !_responses.Add(from, isGranted: true)) return;
         _vetoed.UnionWith(reply.Vetoed);
 
@@ -154,7 +167,8 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
         ImmutableArray<Tombstone> agreed = [.. batch.Where((_, i) => !_vetoed.Contains(i))];
         if (!agreed.IsEmpty)
         {
-            Node.Broadcast(group.Configuration, new TombstoneRemove(group.Id, group.Configuration.Epoch, agreed));
+            var remove = new TombstoneRemove(group.Id, group.Configuration.Epoch, agreed) { Number = _number };
+            Node.Broadcast(group.Configuration, remove);
             Node.Effects.Observe(new Observation.Reaped(agreed.Length));
         }
 
@@ -167,6 +181,10 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
         for (var i = 0; i < batch.Length; i++)
             if (_vetoed.Contains(i) && Node.MayStartBackgroundRound) group.Proposer.Refresh(batch[i].Key);
     }
+
+    private Ballot NextNumber() => Node.View.WireLevel < RowAge.Level
+        ? default
+        : Ballot.Max(group.State.Consent, _number).Above(group.Configuration.Epoch, group.VoterIndex) ?? default;
 
     // A read of several absent keys starts again if a vacancy is reaped, so on a slow disk it might never end.
     private TimeSpan GraceFor(ConsistentRow row) =>

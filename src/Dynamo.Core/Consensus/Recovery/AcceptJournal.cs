@@ -52,6 +52,9 @@ internal sealed class AcceptJournal(ConsensusNode node, long firstPosition) : Co
         Review();
     }
 
+    /// <summary>Returns whether a peer may have missed accepts that it has yet to replay.</summary>
+    public bool IsUnreadBy(NodeId peer) => _readers.ContainsKey(peer);
+
     /// <summary>Reminds the peers that have not begun to read, and so may not know that they are behind.</summary>
     public void Remind()
     {

@@ -19,14 +19,12 @@ internal sealed class VoterLag(ConsensusNode node) : ConsensusTask(node)
                 IsBehind(group) ? group.SurveyReport with { Role = GroupRole.Syncing } : group.SurveyReport);
         }
 
-        if (SurveyId.Is(survey.Id))
-        {
-            ShedVotes.CatchUp();
-            Node.Journal.Remind();
-            Node.JournalReader.Hurry();
-            foreach (var group in groups.Where(static group => group.IsServing)) group.Comparison.Hurry();
-        }
+        if (!SurveyId.Is(survey.Id)) return groups.Select(static group => group.LossReport);
 
+        ShedVotes.CatchUp();
+        Node.Journal.Remind();
+        Node.JournalReader.Hurry();
+        foreach (var group in groups.Where(static group => group.IsServing)) group.Comparison.Hurry();
         return groups.Select(static group => group.SurveyReport);
     }
 

@@ -69,6 +69,8 @@ internal static class TypeEndpoints
             "create" when BucketTypes.ValidateNew(name, ctx.Node.BucketTypes) is { } conflict =>
                 HttpResponses.Error(ctx, 409, conflict),
             "create" => Set(ctx, name, BucketProperties.Standard, update),
+            _ when existing is null && ctx.Node.MayLackType(name) =>
+                HttpResponses.Text(ctx, 503, BucketTypes.NotYetKnownMessage(ctx.Node.Self, name)),
             _ when existing is null => HttpResponses.Text(ctx, 404, $"{name} is not an existing bucket type."),
             "update" => Set(ctx, name, existing.Properties, update),
             "accept-loss" => AcceptLoss(ctx, existing, onlyWaits: false),
