@@ -496,20 +496,22 @@ internal sealed partial class Simulator
             return;
         }
 
-        OnSend?.Invoke(node.Name, to, message);
-        Invariants?.Messages.OnRequest(node, NodeOf(to), message);
-        if (_mutant is null)
+        // Observers and mutants see the parts of a batch.
+        foreach (var part in VoteBatcher.PartsOf(message))
         {
-            Transmit(node.Index, _indexByName[to.Name], message);
-            return;
+            OnSend?.Invoke(node.Name, to, part);
+            Invariants?.Messages.OnRequest(node, NodeOf(to), part);
+            foreach (var (from, receiver, changed) in _mutant?.OnSend(node.Name, to, part) ?? [])
+                Transmit(_indexByName[from.Name], _indexByName[receiver.Name], changed);
         }
 
-        foreach (var (from, receiver, changed) in _mutant.OnSend(node.Name, to, message))
-            Transmit(_indexByName[from.Name], _indexByName[receiver.Name], changed);
+        if (_mutant is null) Transmit(node.Index, _indexByName[to.Name], message);
     }
 
     private Message? SendToSelf(SimulatedNode node, Message message)
     {
+        if (message is VoteRequests or VoteReplies)
+            return VoteBatcher.WithParts(message, part => SendToSelf(node, part));
         OnSend?.Invoke(node.Name, node.Name, message);
         if (message is OffloadedStep step) return Defer(node, step);
         if (Trace.Tells && message is ConsistentCall or ConsistentReply)
@@ -530,12 +532,12 @@ internal sealed partial class Simulator
 
     private void Transmit(int from, int to, Message message)
     {
-        Invariants?.Messages.OnTransmit(_nodes[from], _nodes[to], message);
+        foreach (var part in VoteBatcher.PartsOf(message)) Invariants?.Messages.OnTransmit(_nodes[from], _nodes[to], part);
         var (copies, first, second) = Network.Route(from, to);
         if (copies == 0) return;
         // Encode once when sending; each copy is decoded separately on arrival.
         var bytes = _wire.Encode(message);
-        first += ExtraDelay(message) + (Healed ? 0 : _mutant?.DelayOf(message) ?? 0);
+        first += VoteBatcher.PartsOf(message).Max(ExtraDelay) + (Healed ? 0 : _mutant?.DelayOf(message) ?? 0);
         _events.Add(Now + first, new SimulatedEvent(EventKind.Deliver, to, from, 0, bytes));
         if (copies > 1) _events.Add(Now + second, new SimulatedEvent(EventKind.Deliver, to, from, 0, bytes));
     }

@@ -43,6 +43,7 @@ internal static class TraceFormatter
             + $"{string.Join(", ", m.Clears.Select(static c => $"{c.Published.Key} at {c.Chosen.Next()}"))} {m.Id}",
         PaxosPrepare m => $"prepare {m.Key} at {m.Ballot} {m.Id}",
         PaxosAccept m => $"accept {m.Key} at {m.Ballot}: {Of(m.Record)} {m.Id}",
+        VoteRequests or VoteReplies => string.Join("; ", VoteBatcher.PartsOf(message).Select(Of)),
         PaxosRead m => $"read {m.Key} in epoch {m.Epoch} {m.Id}",
         PaxosReply m => $"{m.Id}: {m.Vote}, promised {m.Promised}, accepted {m.Accepted}",
         TombstoneRemove m => $"remove the tombstones of {string.Join(", ", m.Tombstones.Select(static t => t.Key))}",

@@ -1,5 +1,6 @@
 using Dynamo.Core;
 using Dynamo.Core.Composition;
+using Dynamo.Core.Consensus;
 using Dynamo.Core.Replication;
 using Dynamo.Storage;
 
@@ -47,6 +48,9 @@ public sealed partial class VirtualCluster
 
     /// <summary>A filter called for every message sent; returning false drops the message.</summary>
     internal Func<NodeId, NodeId, Message, bool> Wire { get; set; } = static (_, _, _) => true;
+
+    /// <summary>An observer of the messages between nodes. Unlike <see cref="Wire"/>, it sees a batch as one.</summary>
+    internal Action<NodeId, NodeId, Message> OnSent { get; set; } = static (_, _, _) => { };
 
     /// <summary>The time that a message takes from one node to another.</summary>
     public Func<NodeId, NodeId, TimeSpan> MessageTime { get; set; } = static (_, _) => Latency;
@@ -237,7 +241,7 @@ public sealed partial class VirtualCluster
         {
             Scheduler = mail => Mail(self, mail),
             MonotonicTime = MonotonicCounterOf(self),
-            Loopback = message => _loopback(self, self, message) ? message : null,
+            Loopback = message => VoteBatcher.WithParts(message, part => _loopback(self, self, part) ? part : null),
         };
         Step(self, (machine, effects) => machine.Start(Now, effects));
     }
@@ -322,11 +326,13 @@ public sealed partial class VirtualCluster
         switch (effect)
         {
             case Effect.Send send:
-                if (!Wire(self, send.To, send.Message) || _cuts.Contains((self, send.To))) break;
+                OnSent(self, send.To, send.Message);
+                var passed = VoteBatcher.WithParts(send.Message, part => Wire(self, send.To, part) ? part : null);
+                if (passed is null || _cuts.Contains((self, send.To))) break;
                 At(Now + MessageTime(self, send.To), () =>
                 {
                     if (!_cuts.Contains((self, send.To)))
-                        Step(send.To, (machine, effects) => machine.OnMessage(self, send.Message, Now, effects));
+                        Step(send.To, (machine, effects) => machine.OnMessage(self, passed, Now, effects));
                 });
                 break;
             case Effect.Write write:

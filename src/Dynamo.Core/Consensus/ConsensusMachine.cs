@@ -103,6 +103,12 @@ internal sealed class ConsensusMachine : INodeMachine
 
     private void Route(NodeId from, Message message)
     {
+        if (message is VoteRequests or VoteReplies)
+        {
+            RouteEach(from, message);
+            return;
+        }
+
         _node.OnMessageFrom(from);
         _node.Scope = ScopeOf(message);
 
@@ -111,6 +117,14 @@ internal sealed class ConsensusMachine : INodeMachine
             _node.Budget.OnVote(TimeSpan.Zero);
         if (!_node.IsStoreCold || message is ConsistentCall) Dispatch(from, message);
         else DispatchAfterPrefetch(from, message);
+    }
+
+    private void RouteEach(NodeId from, Message batch)
+    {
+        _node.Collected = batch is VoteRequests ? new CollectedVotes(_node, from) : null;
+        foreach (var part in VoteBatcher.PartsOf(batch)) Route(from, part);
+        _node.Collected?.Write();
+        _node.Collected = null;
     }
 
     private StepScope ScopeOf(Message message) => new(Group: null, IsRequest: ServesClient(message));
@@ -190,6 +204,9 @@ internal sealed class ConsensusMachine : INodeMachine
             case BallotRequest request when GroupForVote(from, request.Id, request.Key) is { } group:
                 group.Proposer.OnBallotRequest(from, request);
                 break;
+            case VoteBatchDue:
+                _node.Batcher.OnTimer();
+                break;
             case ClearChanges request:
                 _node.Unpublished.LearnEnd(request);
                 _node.Clears.Add(from, request);
@@ -240,6 +257,7 @@ internal sealed class ConsensusMachine : INodeMachine
         _node.Now = now;
         _node.Effects = effects;
         _node.Scope = default;
+        _node.Collected = null;
         if (_node.Quarantine.TakeUnreported() is { } violation)
         {
             // The operations in flight are lost with the memory, which the failed step may have left inconsistent.

@@ -107,6 +107,18 @@ internal sealed class ConsensusNode
 
     public ChosenBallots ChosenBallots { get; } = new();
 
+    /// <summary>The proposer of each key's last intent, which probably holds the key's next ballot.</summary>
+    /// <remarks>A transaction leaves no last-write entry, from which a voter could tell that.</remarks>
+    public RecentKeys<NodeId> LockProposers { get; } = new(generationSize: 16_384);
+
+    /// <summary>The keys for which a read has found no row, which costs several searches in the store.</summary>
+    public RecentKeys<bool> Absences { get; } = new(generationSize: 4_096);
+
+    public VoteBatcher Batcher => field ??= new VoteBatcher(this);
+
+    /// <summary>The votes on the batch that this step handles, or null.</summary>
+    public CollectedVotes? Collected { get; set; }
+
     /// <summary>The time that the voters take to respond to this node's prepares and accepts.</summary>
     public ResponseTime Votes => field ??= new ResponseTime(Settings);
 
@@ -186,11 +198,17 @@ internal sealed class ConsensusNode
         Write(changes, onDurable, vote: default);
 
     /// <summary>Writes a vote, and sends it once it is durable.</summary>
-    public void WriteVote(StoreChange change, NodeId to, PaxosReply reply) =>
-        Write([change], onDurable: null, new PendingVote(to, reply, Now));
+    public void WriteVote(StoreChange change, NodeId to, PaxosReply reply)
+    {
+        if (Collected?.Proposer == to) Collected.Add(change, reply);
+        else Write([change], onDurable: null, new PendingVote(to, reply, Now));
+    }
 
     private void Write(IReadOnlyList<StoreChange> changes, Action? onDurable, PendingVote vote)
     {
+        // Writes keep their order, or a role could end before the votes that were cast in it are stored.
+        Collected?.Write();
+
         // The erasure waits for a write, so that a node with a full disk can still start and serve reads.
         if (Erasure.Count > 0 && changes.Count > 0)
         {

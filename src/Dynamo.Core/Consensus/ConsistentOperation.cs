@@ -45,6 +45,9 @@ internal sealed record ConsistentOperation(
     /// <summary>Whether the operation changes an unlocked key whose value satisfies its condition.</summary>
     public bool IsChange => Kind is OperationKind.Write or OperationKind.Lock or OperationKind.Swap;
 
+    /// <summary>Whether the operation places, applies or discards an intent.</summary>
+    public bool ChangesIntent => Kind is OperationKind.Lock or OperationKind.Apply or OperationKind.Discard;
+
     /// <summary>Whether the operation serves a transaction or a range read.</summary>
     public bool IsTransactional => Kind > OperationKind.Write;
 
@@ -79,7 +82,7 @@ internal sealed record ConsistentOperation(
         if (kind == OperationKind.Bulk) return operation with { Page = RangeRows.Read(ref from) };
         if (kind == OperationKind.Range)
             return operation with { Range = from.SortRange(), Limit = from.Count(RangeReadRequest.MaxLimit) };
-        if (kind is not (OperationKind.Lock or OperationKind.Apply or OperationKind.Discard)) return operation;
+        if (!operation.ChangesIntent) return operation;
         if (!RecordCodec.HasIntent(from.Rest)) from.Fail("An operation lacks its intent.");
         return operation with { Intent = RecordCodec.ReadIntent(ref from) };
     }

@@ -154,6 +154,10 @@ internal static class MessageTable
         Wire(196, VersionAgeReply.Read, To.Coordinator, Request),
         Wire(197, TombstoneCheckRefusal.Read, static _ => new(To.Consensus) { Level = RowAge.Level }),
 
+        // Batches of votes.
+        Wire(198, VoteRequests.Read, static _ => new(To.Consensus, Request | VoterWrite) { Level = VoteBatcher.Level }),
+        Wire(199, VoteReplies.Read, static _ => new(To.Consensus, Request) { Level = VoteBatcher.Level }),
+
         // Bucket properties, drains, disks and healing.
         Wire(200, PropertySync.Read, To.Gossip),
         Wire(201, PropertySyncReply.Read, To.Gossip),
@@ -191,6 +195,7 @@ internal static class MessageTable
         Local<OffloadedStep>(To.Consensus),
         Local<EmptyPartitions>(To.Coordinator),
         Local<AcceptLoss>(To.Consensus),
+        Local<VoteBatchDue>(To.Consensus),
         Local<AcknowledgeRestore>(To.Sync),
         Local<RestoredRowsIgnored>(To.Sync),
         Local<RowDamaged>(static m => m.IsOrdinary ? new(To.Replica, None, m.Partition) : new(To.Consensus)),

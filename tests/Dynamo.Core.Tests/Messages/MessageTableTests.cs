@@ -36,7 +36,8 @@ public sealed class MessageTableTests
     [Fact]
     public void Exactly_these_messages_wait_for_the_upgrade_to_be_finalized() =>
         Assert.Equal(
-            "CollectionTermsGet CollectionTermsReply StoreMark StoreMarkReply TombstoneCheckRefusal",
+            "CollectionTermsGet CollectionTermsReply StoreMark StoreMarkReply TombstoneCheckRefusal VoteReplies "
+            + "VoteRequests",
             Names(static m => m.Describe().Level > FormatLevel.Floor));
 
     [Fact]
@@ -64,14 +65,14 @@ public sealed class MessageTableTests
         + "PaxosAccept PaxosPrepare PaxosRead PaxosReply PublishChanges RangeCheck RangeCheckReply ReplicaDigest "
         + "ReplicaDigestReply ReplicaGet ReplicaGetReply ReplicaPut ReplicaPutReply TermsGet TermsReply "
         + "TransactionHeartbeat VectorsGet VectorsReply VersionAgeGet VersionAgeReply VersionMetadataGet "
-        + "VersionMetadataReply",
+        + "VersionMetadataReply VoteReplies VoteRequests",
         NamesWith(MessageTraits.Request));
 
     [Fact]
     public void Only_requests_that_a_voter_answers_on_its_own_are_paced()
     {
         Assert.Equal("PaxosRead RangeCheck", NamesWith(MessageTraits.VoterRead));
-        Assert.Equal("BallotRequest PaxosAccept PaxosPrepare", NamesWith(MessageTraits.VoterWrite));
+        Assert.Equal("BallotRequest PaxosAccept PaxosPrepare VoteRequests", NamesWith(MessageTraits.VoterWrite));
     }
 
     [Theory]

@@ -29,6 +29,11 @@ internal static class AnyConsensus
         r => new AcceptClears(Any.Id(r), Any.Many(r, 4, static x => new ClearAccept(AnyLog.Published(x), Ballot(x)))),
         r => new AcceptClearsReply(Any.Id(r), Any.Many(r, 4, static x => x.Below(128))),
         r => new TransactionHeartbeat(Any.Key(r), Any.Id(r).Value),
+        r => new VoteRequests(Any.Many<Message>(r, 3, static r => r.Chance(0.5)
+            ? new PaxosPrepare(Any.Id(r), Any.Key(r), Ballot(r), Ballot(r))
+            : new PaxosAccept(Any.Id(r), Any.Key(r), Ballot(r), Any.Record(r)))),
+        r => new VoteReplies(
+            Any.Many(r, 3, static r => new PaxosReply(Any.Id(r), Vote.Granted, Ballot(r), Ballot(r), Any.Record(r)))),
         r => new BallotRequest(Any.Id(r), Any.Key(r), Ballot(r)),
         r => new PaxosRead(Any.Id(r), Any.Key(r), Epoch(r)),
         r => new PaxosReply(Any.Id(r), (Vote)r.Below(3), Ballot(r), Ballot(r), Any.Record(r)),

@@ -23,6 +23,7 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
     public StoreChange.PutRecord Put(Key key, ConsistentRow row, bool mayChangeVersion = true)
     {
         if (mayChangeVersion) node.Ages.OnStored(key, row.Record);
+        node.Absences.Remove(key);
         node.Stalled.Track(group, key, row.Record);
         node.Unpublished.Track(group, key, row.Record);
         node.Occupancy.OnChange(Partition, key, isRemoval: false);
@@ -48,6 +49,16 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
     /// <param name="mayOmitValue">Whether the version metadata of a large record is enough.</param>
     public ConsistentRow? Read(Key key, out bool isQueued, bool mayOmitValue = false) =>
         Read(key, mayOmitValue, out isQueued, out _);
+
+    /// <summary>Works like the other reads, but remembers a missing row. The step must not have changed it.</summary>
+    public ConsistentRow? ReadForGet(Key key, out bool isQueued, bool mayOmitValue = false)
+    {
+        isQueued = false;
+        if (node.Absences.Of(key) && !group.HasUnhandledDiscards) return ConsistentRow.None;
+        var row = Read(key, out isQueued, mayOmitValue);
+        if (row is { Exists: false } && !isQueued) node.Absences.Set(key, true);
+        return row;
+    }
 
     /// <summary>Attempts to borrow a cached row with a durable record. Otherwise the caller must read it.</summary>
     public bool TryPeek(Key key, out CachedRow row)

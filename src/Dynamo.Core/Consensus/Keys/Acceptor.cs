@@ -82,6 +82,7 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
         {
             Invariant.Holds(ballot > row.Accepted, "A voter accepts ballots in increasing order.");
             node.Journal.Add(key, ballot);
+            if (record.Intent is not null) node.LockProposers.Set(key, from);
             Store(key, ConsistentRow.Accept(ballot, record), from, reply, IsChange(row, record));
         }
     }
@@ -125,7 +126,7 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
         var isQueued = false;
         var found = !group.VotesIn(read.Epoch) ? null
             : group.Rows.TryPeek(read.Key, out var cached) ? cached.Ballots
-            : group.Rows.Read(read.Key, out isQueued, mayOmitValue: true);
+            : group.Rows.ReadForGet(read.Key, out isQueued, mayOmitValue: true);
 
         // A queued accept is no vote yet: a crash would undo it after the reader has counted it towards a majority.
         // The sync may still replace the row with any ballot of an earlier epoch.

@@ -161,22 +161,24 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     {
         if (_phase != Phase.Idle || !MayFollow(row, row.Accepted)
             || !Node.ChosenBallots.IsRecent(new Instant(row.Record.LatestTimestamp), Node.Now)) return false;
+        var peer = LastProposerOf(row);
+        if (peer.IsNone || peer == Node.Self || !Node.IsReachable(peer) || Node.IsSuspect(peer)
+            || Node.View.WayTo(peer) > TimeSpan.Zero) return false;
+
+        // A response that comes after the hedge delay is wasted.
+        var delay = Node.View.HedgeDelayTo(peer, Node.Settings);
+        if (Node.Reads.AverageAt(Node.Now) > delay) return false;
+        Node.Send(peer, new BallotRequest(NewRequest(), key, row.Accepted));
+        Node.ExpectResponse(peer);
+        Enter(Phase.Requesting, delay);
+        return true;
+    }
+
+    private NodeId LastProposerOf(ConsistentRow row)
+    {
         foreach (var voter in group.Configuration.Voters)
-        {
-            var peer = voter.Node;
-            if (peer == Node.Self || !IsLastProposer(row, voter)) continue;
-            if (!Node.IsReachable(peer) || Node.IsSuspect(peer) || Node.View.WayTo(peer) > TimeSpan.Zero) break;
-
-            // A response that comes after the hedge delay is wasted.
-            var delay = Node.View.HedgeDelayTo(peer, Node.Settings);
-            if (Node.Reads.AverageAt(Node.Now) > delay) break;
-            Node.Send(peer, new BallotRequest(NewRequest(), key, row.Accepted));
-            Node.ExpectResponse(peer);
-            Enter(Phase.Requesting, delay);
-            return true;
-        }
-
-        return false;
+            if (IsLastProposer(row, voter)) return voter.Node;
+        return Node.LockProposers.Of(key);
     }
 
     // A promise without its accept shows another voter's round. If phases are slow, some read or clear arrives during
@@ -302,12 +304,14 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     private void Broadcast(Phase phase, Message message, Record record)
     {
         // Each phase has its own request id, so a late response to an earlier one is never counted.
-        _votes = Node.Broadcast(group.Configuration, message);
+        _isLarge = record.EstimatedSize >= StalledRows.LargeRowBytes;
+        _votes = !_isLarge && Node.View.WireLevel >= VoteBatcher.Level && _queue[0].Operation.ChangesIntent
+            ? Node.Batcher.Broadcast(group.Configuration, key, message, record.EstimatedSize + key.Name.Length)
+            : Node.Broadcast(group.Configuration, message);
         _sentAt = Node.Now;
         _defersUntil = null;
         _wasRejected = false;
         _hasOwnVote = false;
-        _isLarge = record.EstimatedSize >= StalledRows.LargeRowBytes;
         Enter(phase, Extended(Node.TimeoutFor(group.Configuration, record.EstimatedSize)));
     }
 

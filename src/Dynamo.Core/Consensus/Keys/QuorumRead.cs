@@ -35,7 +35,7 @@ internal sealed class QuorumRead(ConsensusNode node, ConsensusGroup group, Key k
     public void Start()
     {
         // This voter counts itself, which requires its row to be durable.
-        if (group.Rows.Read(key, out var isQueued) is not { } row || isQueued || !MayReturn(row))
+        if (group.Rows.ReadForGet(key, out var isQueued) is not { } row || isQueued || !MayReturn(row))
         {
             FallBack();
             return;

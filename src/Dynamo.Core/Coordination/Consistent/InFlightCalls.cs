@@ -29,6 +29,9 @@ internal abstract class InFlightCalls(CoordinatingNode node, RequestOrigin origi
     /// <inheritdoc cref="ScanRequest.AbortsUncaptured"/>
     public virtual bool AbortsUncaptured => false;
 
+    /// <summary>Whether the request is a transaction whose values are small enough for batches.</summary>
+    public virtual bool HasSmallIntents => false;
+
     /// <summary>The number of owners of the latest call's key.</summary>
     public int Owners { get; set; }
 

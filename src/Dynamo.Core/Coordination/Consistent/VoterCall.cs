@@ -5,11 +5,11 @@ namespace Dynamo.Core.Coordination;
 
 /// <summary>One operation on one key, which a coordinator forwards to a voter.</summary>
 /// <remarks>
-/// An owner proposes its own clients' writes, so that they depend on no particular peer. For other operations and for
-/// contended keys, all coordinators try the owners in the same order, so a key has one proposer. After a rejection the
-/// next owner is tried, and after the last the list is tried again until the deadline. A client's write that may have
-/// begun is never sent again: without a response, its outcome is unknown. Every other operation is idempotent, and
-/// moves on as soon as its voter is <see cref="VoterProbes">suspect</see>.
+/// An owner proposes its own clients' writes and intents, so that they depend on no particular peer. For other
+/// operations and for contended keys, all coordinators try the owners in the same order, so a key has one proposer.
+/// After a rejection the next owner is tried, and after the last the list is tried again until the deadline. A client's
+/// write that may have begun is never sent again: without a response, its outcome is unknown. Every other operation is
+/// idempotent, and moves on as soon as its voter is <see cref="VoterProbes">suspect</see>.
 /// </remarks>
 /// <param name="request">The request that the call belongs to.</param>
 /// <param name="number">The number by which the request tells the responses to its idempotent calls apart.</param>
@@ -71,6 +71,10 @@ internal sealed class VoterCall(
 
     // A late probe means little beside a slow round, and a second proposer would preempt the first again and again.
     private bool KeepsProposer => operation.IsTransactional && Node.Voters.AreRoundsSlow(request.Now);
+
+    // The intents of a transaction then share their messages. Taking over a large row would cost more than that saves.
+    private bool PrefersOwnVoter =>
+        operation.IsWrite || (operation.ChangesIntent && request.HasSmallIntents && !KeepsProposer);
 
     // A voter that has used up its time while no owner is down is slow, and not unavailable.
     private bool HasVoterTimedOut => request.Now >= _sentAt + ((deadline - _sentAt) * 0.85) && Node.View is { } view
@@ -137,7 +141,8 @@ internal sealed class VoterCall(
         if (operation.IsWrite && !isStopping) Node.Tickets.SetSession(from, reply.Session);
 
         // A key stays contended until this node has not written it for two hedge delays.
-        if (operation.IsWrite && (reply.WasPreempted || Node.Contended.Contains(key, _sentAt)))
+        if (PrefersOwnVoter && (reply.WasPreempted || Node.Contended.Contains(key, _sentAt)
+            || (operation.ChangesIntent && reply.Status == CallStatus.Locked)))
             Node.Contended.Add(key, request.Now + (HedgeDelay * 2));
 
         if (reply.Status == CallStatus.Queued) Node.Voters.OnSlowRounds(request.Now);
@@ -211,7 +216,7 @@ internal sealed class VoterCall(
     {
         OperationKind.Read => ConsistentOperation.ReadIfAgreed,
         OperationKind.Range => operation,
-        OperationKind.Write when !Node.Contended.Contains(key, request.Now) => operation with { Yields = true },
+        _ when PrefersOwnVoter && !Node.Contended.Contains(key, request.Now) => operation with { Yields = true },
         _ => null,
     };
 

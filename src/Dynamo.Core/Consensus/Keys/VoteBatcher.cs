@@ -1,0 +1,103 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.Core.Consensus;
+
+/// <summary>Combines the prepares and accepts for the keys of transactions into one message per voter.</summary>
+/// <remarks>
+/// A batch waits only for the inputs that the node has already queued, among which are the other steps of its
+/// transaction. Each request keeps its own id, ballot and majority.
+/// </remarks>
+internal sealed class VoteBatcher(ConsensusNode node) : ConsensusTask(node)
+{
+    /// <summary>The protocol level at which every voter reads batches.</summary>
+    public const int Level = 13;
+
+    public const int MaxRequests = 128;
+
+    private const int MaxBytes = 128 << 10;
+
+    private readonly SortedDictionary<NodeId, ImmutableArray<Message>.Builder> _requests = [];
+    private readonly HashSet<Key> _keys = [];
+    private long _bytes;
+
+    /// <summary>Returns the messages in a batch, or any other message alone.</summary>
+    public static ImmutableArray<Message> PartsOf(Message message) => message switch
+    {
+        VoteRequests batch => batch.Requests,
+        VoteReplies batch => ImmutableArray<Message>.CastUp(batch.Replies),
+        _ => [message],
+    };
+
+    /// <summary>Returns a message with the parts that a function keeps or replaces, or null if none is left.</summary>
+    public static Message? WithParts(Message message, Func<Message, Message?> change)
+    {
+        ImmutableArray<Message> parts = [.. PartsOf(message).Select(change).OfType<Message>()];
+        return parts.Length < 2 ? parts.FirstOrDefault()
+            : message is VoteRequests ? new VoteRequests(parts)
+            : new VoteReplies([.. parts.Cast<PaxosReply>()]);
+    }
+
+    /// <summary>Works like <see cref="ConsensusNode.Broadcast"/>, for a request with a record of some size.</summary>
+    public VoteCount Broadcast(GroupConfiguration configuration, Key key, Message request, long bytes)
+    {
+        // A voter stores a batch only at its end, so a second request for a key would not see the first one's vote.
+        if (_keys.Contains(key) || _keys.Count == MaxRequests || _bytes + bytes > MaxBytes) OnTimer();
+        if (_keys.Count == 0)
+        {
+            // The timer matters only if a failed step has lost the message.
+            Node.Send(Node.Self, new VoteBatchDue());
+            WakeAfter(Node.HedgeDelay(configuration));
+        }
+
+        _keys.Add(key);
+        _bytes += bytes;
+        var votes = new VoteCount(configuration);
+        for (var i = 0; i < configuration.Voters.Length; i++)
+        {
+            var voter = configuration.Voters[i].Node;
+            if (!Node.IsReachable(voter)) continue;
+            votes.Expect(i);
+            if (!_requests.TryGetValue(voter, out var requests))
+                _requests.Add(voter, requests = ImmutableArray.CreateBuilder<Message>());
+            requests.Add(request);
+        }
+
+        return votes;
+    }
+
+    public override void OnTimer()
+    {
+        Stop();
+        foreach (var (voter, requests) in _requests)
+            Node.Send(voter, requests is [var only] ? only : new VoteRequests(requests.DrainToImmutable()));
+        _requests.Clear();
+        _keys.Clear();
+        _bytes = 0;
+    }
+}
+
+/// <summary>A node-local notice that the inputs which preceded a <see cref="VoteBatcher"/>'s batch are done.</summary>
+internal sealed record VoteBatchDue : Message;
+
+/// <summary>Prepares and accepts for distinct keys of any groups, whose votes a voter stores in one write.</summary>
+internal sealed record VoteRequests(ImmutableArray<Message> Requests) : Message
+{
+    internal static VoteRequests Read(ref WireReader from) => new(from.List(
+        VoteBatcher.MaxRequests, 1,
+        static Message (ref WireReader from) => from.Bool() ? PaxosAccept.Read(ref from) : PaxosPrepare.Read(ref from)));
+
+    internal override void Write(WireWriter to) => to.List(Requests, static (to, request) =>
+    {
+        to.Bool(request is PaxosAccept);
+        request.Write(to);
+    });
+}
+
+/// <summary>The votes that one write has stored for <see cref="VoteRequests"/>. Rejections are sent singly.</summary>
+internal sealed record VoteReplies(ImmutableArray<PaxosReply> Replies) : Message
+{
+    internal static VoteReplies Read(ref WireReader from) =>
+        new(from.List(VoteBatcher.MaxRequests, 1, PaxosReply.Read));
+
+    internal override void Write(WireWriter to) => to.List(Replies, static (to, reply) => reply.Write(to));
+}
