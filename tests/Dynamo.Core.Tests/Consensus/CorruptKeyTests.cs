@@ -77,6 +77,25 @@ public sealed class CorruptKeyTests : IDisposable
     }
 
     [Fact]
+    public void The_votes_on_a_batch_are_stored_before_a_resignation_that_one_of_its_keys_causes()
+    {
+        FlipBitOfKey(0x10);
+        using var store = Open();
+        var other = Enumerable.Range(0, 1000).Select(static i => ConsistentCluster.KeyOf($"a{i}"))
+            .First(key => _cluster.Cluster.Ring.PartitionOf(key) == _partition);
+        var ballot = Ballot.Of(_read.Epoch, round: 1000, voter: 1);
+        var batch = new VoteRequests(
+            [new PaxosPrepare(new(1), other, ballot, default), new PaxosPrepare(new(2), Alice, ballot, default)]);
+
+        Assert.Equal(GroupRole.Resigned, RoleAfterStart(store, batch));
+
+        var changes = _effects.OfType<Effect.Write>().SelectMany(static write => write.Changes).ToList();
+        var resignation = changes.FindIndex(
+            change => change is StoreChange.PutMetadata put && put.Name == _activeState.Name);
+        Assert.InRange(changes.FindIndex(static change => change is StoreChange.PutRecord), 0, resignation - 1);
+    }
+
+    [Fact]
     public void A_source_offers_no_page_without_a_corrupt_record()
     {
         var path = Path.Combine(_folder, SqliteEngine.FileName);
