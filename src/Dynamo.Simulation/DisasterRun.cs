@@ -85,6 +85,7 @@ internal sealed class DisasterRun
         Await(() => Nodes.All(node => HasData(node) && !node.Machine!.View!.ConsistentTypes.IsEmpty), "the type");
         foreach (var key in _keys.Keys) Write(key, "first");
         if (_random.Chance(0.5)) ChangeKeys("second");
+        if (_random.Chance(0.3)) InsertAfterFailedWrites();
         var lagging = _random.Chance(0.2) ? MissWrites() : null;
 
         // All nodes are copied at one instant, which is what the holds of a snapshot amount to.
@@ -122,6 +123,17 @@ internal sealed class DisasterRun
     private List<SimulatedNode> ChooseLosses() => _random.Chance(0.4)
         ? [.. _simulator.Ring.PreferenceList(new(_random.Below(Partitions)), NVal).Select(_simulator.NodeOf)]
         : [.. Nodes.OrderBy(_ => _random.Next()).Take(1 + _random.Below(Nodes.Count))];
+
+    // A voter with a higher ballot floor rejects these inserts, although it is up and reachable.
+    private void InsertAfterFailedWrites()
+    {
+        FailWritesAt(Nodes[_random.Below(Nodes.Count)]);
+        foreach (var key in Enumerable.Range(0, 2 * Partitions).Select(static i => Key.Of(Type, "b", $"n{i}")))
+        {
+            _keys.Add(key, new KeyHistory());
+            Write(key, "inserted");
+        }
+    }
 
     // A survivor that lacks a key has not always reaped it. This node stays down until the others are restored.
     private SimulatedNode MissWrites()

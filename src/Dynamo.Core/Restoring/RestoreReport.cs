@@ -59,8 +59,8 @@ internal sealed class RestoreReport(NodeId self, INodeStore store, Func<RequestI
     /// <summary>Notes that a forced merge leaves out restored rows of a type, unless that is noted already.</summary>
     public void OnRowsIgnored(string type, Effects effects)
     {
-        var note = $"Its backup of the {TableType.Phrase(type)} was left out of the partitions in which a surviving "
-            + "owner has later data, so that deleted keys stay deleted. A write that never reached that owner is "
+        var note = $"Its backup of the {TableType.Phrase(type)} was left out of the partitions in which another "
+            + "owner has kept its data, so that deleted keys stay deleted. A write that this owner lacks is "
             + "missing; 'dynamo copy --from BACKUP' recovers it, along with the deleted keys.";
         try
         {

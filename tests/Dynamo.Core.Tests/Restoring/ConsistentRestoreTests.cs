@@ -118,6 +118,32 @@ public sealed class ConsistentRestoreTests
     }
 
     [Fact]
+    public void Inserts_that_a_survivor_has_rejected_for_its_higher_floor_outlive_a_later_removal()
+    {
+        var c = new ConsistentCluster();
+        var (first, second, survivor) = (c.Owners[0], c.Owners[1], c.Owners[2]);
+        Key[] earlier = [.. Enumerable.Range(0, 40).Select(static i => KeyOf($"e{i}"))];
+        foreach (var key in earlier) c.Put(first, "earlier", key);
+        var epoch = c.RowAt(first, earlier[0]).Accepted.Epoch;
+        foreach (var key in Enumerable.Range(0, 40).Select(static i => KeyOf($"p{i}")))
+            c.Cluster.DeliverAsSent(first, survivor, new PaxosPrepare(default, key, Ballot.Of(epoch, 1000, 0), default));
+        c.Run(30);
+        c.Cluster.SyncTimes[survivor] = TimeSpan.FromMilliseconds(20);
+        PutAll(c, first, "inserted");
+        var (one, two) = (c.Cluster.TakeBackup(first), c.Cluster.TakeBackup(second));
+        foreach (var key in earlier) c.Put(first, text: null, key);
+        c.RunUntil(() => !earlier.Any(key => c.RowAt(survivor, key).Exists));
+
+        Restore(c, first, one);
+        Restore(c, second, two);
+        c.Run(20);
+        AcceptLoss(c, survivor);
+
+        Assert.All(Keys, key => Assert.Equal("inserted", c.Read(first, key)));
+        Assert.All(earlier, key => Assert.Null(c.Read(first, key)));
+    }
+
+    [Fact]
     public void A_survivor_of_a_cluster_that_started_again_empty_does_not_supersede_the_backups()
     {
         var c = new ConsistentCluster();

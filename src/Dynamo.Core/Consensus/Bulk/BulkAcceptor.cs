@@ -9,6 +9,7 @@ internal static class BulkAcceptor
     {
         if (node.IsStoreOverloaded || ReadForVote(node, group, vote) is not { } rows)
         {
+            if (vote.IsAccept && node.IsStoreOverloaded) node.Groups.Lag.ShedVotes.Note();
             node.Send(from, PaxosReply.Abstention(vote.Id));
             return;
         }
@@ -17,6 +18,10 @@ internal static class BulkAcceptor
         if (!rows.TrueForAll(row => ballot > group.Acceptor.PromiseOf(row)
             || (vote.IsAccept && (ballot == row.Promised || ballot == row.Accepted))))
         {
+            // The rows of a swap keep their items or lose them, so only new ones need a round each.
+            foreach (var ((key, record), old) in vote.Page.Rows.Zip(rows))
+                if (vote.IsAccept && !old.HasContent && !record.IsDeleted && ballot > old.Accepted)
+                    group.Rejected.Add(key, ballot);
             var highest = rows.Select(group.Acceptor.PromiseOf).Aggregate(Ballot.Max);
             node.Send(from, new PaxosReply(vote.Id, Vote.Preempted, highest, default, Record.Empty));
             return;

@@ -37,6 +37,8 @@ internal sealed class ConsensusGroup
         Rows = new GroupRows(node, this);
         Repair = new RowRepair(node, this, gauge);
         Acceptor = new Acceptor(node, this);
+        Rejected = new RejectedAccepts(node, this);
+        Position = new VoterPosition(node, this);
         Proposer = new Proposer(node, this);
         Reaper = new TombstoneReaper(node, this);
         Comparison = new VoterComparison(node, this);
@@ -133,6 +135,10 @@ internal sealed class ConsensusGroup
     public RowRepair Repair { get; }
 
     public Acceptor Acceptor { get; }
+
+    public RejectedAccepts Rejected { get; }
+
+    public VoterPosition Position { get; }
 
     public Proposer Proposer { get; }
 
@@ -295,6 +301,8 @@ internal sealed class ConsensusGroup
         _transfer?.Stop();
         _transfer = null;
         Reaper.Stop();
+        Position.Stop();
+        Rejected.Stop();
         Comparison.Stop();
         Saved.Stop();
         Repair.OnRoleChanged();

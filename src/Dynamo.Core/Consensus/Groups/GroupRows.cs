@@ -24,6 +24,7 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
     {
         if (mayChangeVersion) node.Ages.OnStored(key, row.Record);
         node.Absences.Remove(key);
+        group.Rejected.OnStored(key, row.Accepted);
         node.Stalled.Track(group, key, row.Record);
         node.Unpublished.Track(group, key, row.Record);
         node.Occupancy.OnChange(Partition, key, isRemoval: false);

@@ -63,6 +63,7 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
             : group.Rows.Read(key, out _, mayOmitValue: true);
         if (read is not { } row)
         {
+            if (group.VotesIn(ballot.Epoch)) group.Rejected.Add(key, ballot);
             node.Send(from, PaxosReply.Abstention(id));
             return;
         }
@@ -76,6 +77,8 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
         }
         else if (BreaksPromise(row, ballot))
         {
+            // A key without a value has nothing to delete.
+            if (ballot > row.Accepted && (row.HasContent || !record.IsDeleted)) group.Rejected.Add(key, ballot);
             Reject(from, id, row);
         }
         else
@@ -179,10 +182,9 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
         }
 
         // One transaction removes the rows and raises the floor, so no crash can lose a promise.
-        if (changes.Count == 0 || !group.Serves(remove.Epoch)) return;
-        var age = group.State.Age with { CompleteThrough = Ballot.Max(group.State.Age.CompleteThrough, remove.Number) };
+        if ((changes.Count == 0 && remove.Number.IsNone) || !group.Serves(remove.Epoch)) return;
         _queuedFloors++;
-        group.Save(group.State with { Floor = floor, Age = age }, changes, () => _queuedFloors--);
+        group.Save(group.Position.After(remove.Number) with { Floor = floor }, changes, () => _queuedFloors--);
     }
 
     /// <summary>Returns a row's promise. The floor stands in for the promises of the rows that were removed.</summary>
@@ -201,12 +203,12 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
     private bool BreaksPromise(ConsistentRow row, Ballot ballot) =>
         row.Exists ? ballot < row.Promised : ballot <= group.State.Floor;
 
-    // After a numbered removal, each voter's rows supersede the earlier backups of the others. That needs every voter
-    // to have caught up, including one that does not know yet that it has missed accepts.
+    // A voter that has yet to read this node's journal may not know that it lacks writes, and would advance its
+    // position. A check with the same number is a duplicate.
     private bool TryConsent(NodeId from, TombstoneCheck check)
     {
-        if (group.Configuration.Nodes.Any(node.Journal.IsUnreadBy)) return false;
-        if (check.Number <= group.State.Consent)
+        if (check.Number == group.State.Consent || group.Configuration.Nodes.Any(node.Journal.IsUnreadBy)) return false;
+        if (check.Number < group.State.Consent)
         {
             node.Send(from, new TombstoneCheckRefusal(check.Id, group.State.Consent));
             return false;

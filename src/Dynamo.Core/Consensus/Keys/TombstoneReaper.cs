@@ -146,10 +146,9 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
 
     public override void OnResponse(NodeId from, Message response)
     {
-        // A voter that has consented to this very number has received the check twice.
-        if (response is TombstoneCheckRefusal refusal && refusal.Consent > _number)
+        if (response is TombstoneCheckRefusal refusal)
         {
-            _number = refusal.Consent;
+            _number = Ballot.Max(_number, refusal.Consent);
             _batch = [];
             ForgetRequest();
             WakeAfter(IsCrowded ? HurryEvery : NextAttemptDelay);

@@ -7,20 +7,22 @@ internal sealed class ShedVotes(ConsensusNode node) : ConsensusTask(node)
     private static readonly TimeSpan Delay = TimeSpan.FromSeconds(10);
 
     private readonly LateRead _late = new(node);
-    private bool _isOwed;
+
+    /// <summary>Whether a vote has been shed since the journals were last read.</summary>
+    public bool IsOwed { get; private set; }
 
     public void Note()
     {
-        if (_isOwed) return;
-        _isOwed = true;
+        if (IsOwed) return;
+        IsOwed = true;
         WakeAfter(Delay);
     }
 
     /// <summary>Starts to read the journals if a vote has been shed.</summary>
     public void CatchUp()
     {
-        if (!_isOwed) return;
-        _isOwed = false;
+        if (!IsOwed) return;
+        IsOwed = false;
         if (Node.JournalReader.IsReading) _late.Watch();
         var voters = Node.Groups.All.Where(static group => group.IsServing)
             .SelectMany(static group => group.Configuration.Nodes).Distinct();

@@ -1,0 +1,36 @@
+namespace Dynamo.Core.Consensus;
+
+/// <summary>Advances a voter's <see cref="RowAge.CompleteThrough"/> to its latest removal once it lacks no write.</summary>
+/// <remarks>
+/// From then on, its rows supersede the earlier backups of the other voters. Until then a merge includes those, which
+/// can bring deleted keys back but loses nothing.
+/// </remarks>
+internal sealed class VoterPosition(ConsensusNode node, ConsensusGroup group) : ConsensusTask(node)
+{
+    private Ballot _removal;
+
+    private bool MayLackWrites => Node.JournalReader.IsReading || Node.JournalReader.IsBehind(group)
+        || group.Comparison.IsBehind || Node.Groups.Lag.ShedVotes.IsOwed || !group.Rejected.IsEmpty;
+
+    /// <summary>Returns the state to store with a removal.</summary>
+    public GroupState After(Ballot removal)
+    {
+        _removal = Ballot.Max(_removal, removal);
+        var state = group.State;
+        if (_removal <= state.Age.CompleteThrough) return state;
+        if (!MayLackWrites) return state with { Age = state.Age with { CompleteThrough = _removal } };
+        WakeBy(Node.Now + Node.Settings.ReplicaTimeout);
+        return state;
+    }
+
+    public override void Stop()
+    {
+        base.Stop();
+        _removal = default;
+    }
+
+    public override void OnTimer()
+    {
+        if (After(_removal) is var state && !ReferenceEquals(state, group.State)) group.Save(state, []);
+    }
+}
