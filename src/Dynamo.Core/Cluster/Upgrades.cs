@@ -29,7 +29,7 @@ internal static class Upgrades
     /// <summary>Returns the release to which a node can return, or null.</summary>
     public static string? RollbackTarget(int active) => IsPending(active) ? PreviousRelease : null;
 
-    public static IEnumerable<string> WaitingFeatures(int active) => active < FormatLevel.Newest ? Features : [];
+    public static IEnumerable<string> WaitingFeatures(int active) => IsPending(active) ? Features : [];
 
     public static IEnumerable<HealthFinding> Findings(int active) => !IsPending(active) ? [] :
     [

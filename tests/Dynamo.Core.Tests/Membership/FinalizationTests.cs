@@ -34,6 +34,13 @@ public sealed class FinalizationTests
         AssertStaysAt(New - 1, cluster);
     }
 
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(Old, true)]
+    [InlineData(New, false)]
+    public void Features_wait_only_in_a_pending_upgrade_and_not_in_a_cluster_without_a_level(int level, bool waits) =>
+        Assert.Equal(waits, Upgrades.WaitingFeatures(level).Any());
+
     [Fact]
     public void The_automatic_setting_needs_no_request() => AssertStaysAt(New, Upgraded(3, isAutomatic: true));
 
