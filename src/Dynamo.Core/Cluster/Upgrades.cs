@@ -20,6 +20,7 @@ internal static class Upgrades
         "Transactions that send one message to each node for all their keys",
         "Transactional reads of missing keys that write nothing",
         "Consistent queries of a local index that do not read the whole item collection",
+        "Keeping a copy of a region's disks away from its peer regions",
         "Traces that continue from the .NET client to the node",
     ];
 

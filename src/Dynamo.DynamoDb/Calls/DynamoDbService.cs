@@ -64,6 +64,9 @@ internal sealed class DynamoDbService
 
     public Region Region { get; }
 
+    /// <summary>The peer regions that have confirmed to this process that its cluster is not a copy.</summary>
+    public System.Collections.Concurrent.ConcurrentDictionary<string, bool> ConfirmedPeers { get; } = [];
+
     /// <summary>Whether an ARN in a request must have this cluster's account and region.</summary>
     public bool ChecksArns { get; init; }
 

@@ -70,6 +70,7 @@ namespace Dynamo.DynamoDb;
 [JsonSerializable(typeof(JoinRequest))]
 [JsonSerializable(typeof(List<MisdirectedClient>))]
 [JsonSerializable(typeof(MisdirectedClient[]))]
+[JsonSerializable(typeof(ProbeOrigin))]
 [JsonSerializable(typeof(ProbeRequest))]
 [JsonSerializable(typeof(PullRequest))]
 [JsonSerializable(typeof(ReplicaBarrier))]

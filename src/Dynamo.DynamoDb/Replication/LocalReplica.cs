@@ -76,7 +76,7 @@ internal sealed class LocalReplica(DynamoDbService service, TableDefinition tabl
     public async Task<ImmutableArray<long>> Drain() =>
         [.. (await Log.Drain()).Ends.Select(static end => end.Page)];
 
-    public Task<T> Call<T>(Replica peer, PeerRequest request) => service.Region.Call<T>(
+    public Task<T> Call<T>(Replica peer, PeerRequest request) => service.CallAsOrigin<T>(
         table.Name, request with { Ids = new ReplicaIds(table.Replicas!.Id, Id, peer.Id) });
 
     /// <summary>Runs a call of the DynamoDB API on a peer, and returns the JSON of its response.</summary>

@@ -23,7 +23,14 @@ internal sealed record ProbeRequest(string To, ImmutableArray<string> Onward, bo
     /// <summary>Whether to return the protocol level instead of true. Releases before 0.8.0 ignore it.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool WantsLevel { get; init; }
+
+    /// <summary>The process that the onward region must recognize as its own, or null; from level 13.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public ProbeOrigin? Origin { get; init; }
 }
+
+/// <summary>The node and the random process id with which an <see cref="OriginCheck"/> began.</summary>
+internal sealed record ProbeOrigin(string Node, ulong Process);
 
 /// <summary>Creates a replica. The response is its <see cref="ReplicaReport"/>.</summary>
 internal sealed record JoinRequest(string To, ReplicaReport Caller) : PeerRequest(To);

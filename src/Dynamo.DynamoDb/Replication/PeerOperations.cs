@@ -45,8 +45,9 @@ internal static class PeerOperations
     {
         if (request.IsTarget && await call.Catalog.Read(name) is { } existing)
             throw NameTaken(existing);
+        if (request is { Onward: [], Origin: { } origin }) await OriginCheck.RequireOwn(call.Service, origin);
         foreach (var region in request.Onward.Take(ReplicaSet.MaxReplicas))
-            await call.Service.Region.Call<bool>(name, new ProbeRequest(region, [], false));
+            await call.Service.Region.Call<bool>(name, new ProbeRequest(region, [], false) { Origin = request.Origin });
         return request.WantsLevel ? call.Node.View()?.FormatLevel ?? FormatLevel.Floor : true;
     }
 

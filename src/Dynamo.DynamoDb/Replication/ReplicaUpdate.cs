@@ -92,7 +92,7 @@ internal static class ReplicaUpdate
             current with { Replicas = ReplicasOf(current) });
         var local = new LocalReplica(service, table);
         var join = new JoinRequest(region, ReplicaReport.Of(await local.Read()));
-        var joined = await service.Region.Call<ReplicaReport>(table.Name, join);
+        var joined = await service.CallAsOrigin<ReplicaReport>(table.Name, join);
         table = await local.Change(set =>
             (overrides?.ApplyTo(set, joined.Replicas.Self, call.Time.GetUtcNow()) ?? set).Merge(joined.Replicas));
         call.Jobs.Wake();
@@ -121,7 +121,7 @@ internal static class ReplicaUpdate
         var local = new LocalReplica(call.Service, table);
         var json = new JsonObject { ["TableName"] = table.Name }.ToJsonString();
 
-        // This detects a copy of the cluster that was started from disk snapshots.
+        // This detects a cluster whose disks have all returned to snapshots.
         await local.Verify((await local.Sync(peer)).Cursor);
         await local.Forward(peer, "DeleteTable", json);
         return await local.Change(set => set.Advance(peer.Id, ReplicaState.Leaving));
