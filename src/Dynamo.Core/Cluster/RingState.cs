@@ -67,6 +67,9 @@ internal sealed record RingState(
     /// <inheritdoc cref="StoreTrust"/>
     internal StoreTrust Trust { get; init; }
 
+    /// <summary>The time at which this process last detected a rollback of its store, or the default value.</summary>
+    internal Instant RollbackDetectedAt { get; init; }
+
     /// <summary>The raised n_vals for which this node is refilling, or null.</summary>
     internal NValRaise? Raise { get; init; }
 

@@ -304,7 +304,7 @@ internal sealed class ClusterViewManager : INodeMachine
     private void OnRollback(RollbackDetected rollback, Effects effects)
     {
         if (rollback.VoterId != Membership.VoterId) return;
-        _watch.OnRollback(effects);
+        _watch.OnRollback(rollback.At, effects);
         Membership.OnMessage(_self, rollback, effects);
     }
 
@@ -414,7 +414,7 @@ internal sealed class ClusterViewManager : INodeMachine
         _wasRefreshing = _gossip.IsRefreshing;
         if (_revision == _detector.Revision && View is { } view && ReferenceEquals(view.Buckets, buckets)
             && ReferenceEquals(view.Out, _healer.Out) && view.Impaired == Fitness.Impaired
-            && view.Rings!.Trust == _watch.Trust
+            && (view.Rings!.Trust, view.Rings.RollbackDetectedAt) == (_watch.Trust, _watch.DetectedAt)
             && view.Clock == _clocks.Verdict && view.Ways == _clocks.Ways && view.VoterId == Membership.VoterId) return;
         _revision = _detector.Revision;
         var rings = Rings;
@@ -430,7 +430,9 @@ internal sealed class ClusterViewManager : INodeMachine
     }
 
     private RingState WithTrust(RingState rings) =>
-        _watch.Trust == StoreTrust.Trusted ? rings : rings with { Trust = _watch.Trust };
+        _watch.Trust == StoreTrust.Trusted && _watch.DetectedAt == default
+            ? rings
+            : rings with { Trust = _watch.Trust, RollbackDetectedAt = _watch.DetectedAt };
 
     private ClusterView CreateView(RingState rings, PropertyTable buckets) =>
         new(_self, rings.Ring, _detector.IsReachable, buckets, WithTrust(rings))

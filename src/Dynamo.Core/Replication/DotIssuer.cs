@@ -20,7 +20,7 @@ internal sealed class DotIssuer
     private readonly NodeId _self;
     private readonly PartitionId _partition;
     private readonly int _block;
-    private readonly Prng _random;
+    private Prng _random;
     private ulong _generation;
     private readonly string _newGenerationReason = "the store holds no lease for the partition";
     private ulong _durableLease;
@@ -97,6 +97,14 @@ internal sealed class DotIssuer
     public void End(string reason, Effects effects)
     {
         if (_generation != 0 && Issued > 0) Begin(reason, effects);
+    }
+
+    /// <summary>Starts a generation that the process cannot have used before it returned to a snapshot.</summary>
+    /// <remarks>It has the same random numbers as then, and may have used even a generation that looks new.</remarks>
+    public void EndAfterRollback(Instant detectedAt, Effects effects)
+    {
+        _random = new Prng(_random.Next() ^ (ulong)detectedAt.Microseconds);
+        Begin("the node was rolled back", effects);
     }
 
     /// <summary>Starts a new generation if a clock has a dot of this one above <see cref="Issued"/>.</summary>

@@ -10,6 +10,7 @@ internal sealed class ReplicaGeneration(ReplicaContext node, Prng random)
 
     // The store's count of failed transactions when the last dot was issued.
     private long _knownFailures = node.Store.FailedTransactions;
+    private Instant _knownRollback;
 
     /// <summary>The issuer. It is created lazily, so an unreadable lease fails one message, not the replica.</summary>
     public DotIssuer Dots => _dots ??= new DotIssuer(
@@ -26,7 +27,10 @@ internal sealed class ReplicaGeneration(ReplicaContext node, Prng random)
     /// <summary>The lease to write at a clean shutdown, or null if the generation must not continue.</summary>
     /// <remarks>If a delegated dot is missing from the rows, the generation could claim it after a restart.</remarks>
     public GenerationLease? SealedLease =>
-        _dots?.Seal is { } seal && !HasStoreFailed && Delegated.IsEmptyFor(_dots.Replica) ? seal : null;
+        _dots?.Seal is { } seal && !HasStoreFailed && LatestRollback == _knownRollback
+            && Delegated.IsEmptyFor(_dots.Replica) ? seal : null;
+
+    private Instant LatestRollback => node.View?.Rings?.RollbackDetectedAt ?? default;
 
     private bool HasStoreFailed => node.Store.FailedTransactions != _knownFailures;
 
@@ -61,13 +65,19 @@ internal sealed class ReplicaGeneration(ReplicaContext node, Prng random)
 
     public void OnTime(Instant now) => _leaseCheck.OnTime(now);
 
-    /// <summary>Starts a new generation if a store transaction has failed since the last dot was issued.</summary>
+    /// <summary>Starts a new generation if the store has failed or was rolled back since the last dot.</summary>
     /// <remarks>
     /// Other nodes may hold writes that the local store failed to keep, and the rolled-back row would claim their dots
     /// with its next write. In a new generation it claims none of them, and a counter starts a new entry.
     /// </remarks>
-    public void EndAfterStoreFailure(Effects effects)
+    public void EndAfterLoss(Effects effects)
     {
+        if (LatestRollback != _knownRollback)
+        {
+            Dots.EndAfterRollback(LatestRollback, effects);
+            _knownRollback = LatestRollback;
+        }
+
         if (!HasStoreFailed) return;
         _knownFailures = node.Store.FailedTransactions;
         Dots.End("a store transaction failed", effects);

@@ -34,7 +34,7 @@ internal sealed class VersionWriter(ReplicaContext node, ReplicaGeneration gener
         }
 
         if (write.Name is { } name) return WriteReserved(from, write, name, owner, now, effects);
-        generation.EndAfterStoreFailure(effects);
+        generation.EndAfterLoss(effects);
         if (node.Store.FailedTransactions > 0 && Dots.LeaseForNext(effects) is { } lease)
         {
             // If a write fails together with its lease, it can be neither replicated nor repeated elsewhere. So a store
@@ -108,7 +108,7 @@ internal sealed class VersionWriter(ReplicaContext node, ReplicaGeneration gener
         if (Shed(effects) is { } overloaded) return overloaded;
         if (node.View is { Clock: { IsWrong: true } clock }) return new WriteRejection(WriteRefusal.WrongClock, clock.Doubt);
         if (generation.TryDefer(from, ask, now, effects)) return null;
-        generation.EndAfterStoreFailure(effects);
+        generation.EndAfterLoss(effects);
         var owner = HintOwnerOf(ask.Key);
         var write = new CoordinateWrite(ask.Id, ask.Partition, ask.Key, ask.Context, null, ask.LastWriteWins, owner, ask.After)
         {

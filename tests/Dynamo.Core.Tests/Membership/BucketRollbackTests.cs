@@ -52,6 +52,25 @@ public sealed class BucketRollbackTests
     }
 
     [Fact]
+    public void A_resumed_machine_does_not_issue_the_dots_that_it_may_have_issued_since_its_snapshot()
+    {
+        PutAll();
+        var before = _cluster.Local(First, Kept[0]).Siblings[0].Dot.Replica;
+        var resume = _cluster.SnapshotMachine(First);
+        Run(2);
+        DeleteAndReap();
+        resume();
+        Run(60);
+
+        var context = VirtualCluster.ContextOf(_cluster.Get(First, Kept[0]));
+        Assert.IsType<Stored>(_cluster.Put(First, Kept[0], "new", context));
+
+        var after = Assert.Single(_cluster.Local(First, Kept[0]).Siblings).Dot.Replica;
+        Assert.Equal((First, First), (before.Node, after.Node));
+        Assert.NotEqual(before.Generation, after.Generation);
+    }
+
+    [Fact]
     public void Deleted_keys_do_not_return_if_two_nodes_are_rolled_back()
     {
         PutAll();

@@ -49,6 +49,9 @@ internal sealed class RollbackWatch
 
     public StoreTrust Trust { get; private set; }
 
+    /// <inheritdoc cref="RingState.RollbackDetectedAt"/>
+    public Instant DetectedAt { get; private set; }
+
     public Instant Deadline { get; private set; }
 
     // The restore of a snapshot keeps the voter ids, although these marks advance while the snapshot is taken.
@@ -132,8 +135,9 @@ internal sealed class RollbackWatch
     }
 
     /// <summary>Stops the use of the rows. This must precede the new voter id, which ends the evidence.</summary>
-    public void OnRollback(Effects effects)
+    public void OnRollback(Instant at, Effects effects)
     {
+        DetectedAt = at;
         if (_view is not { FormatLevel: >= StoreMark.Level }) return;
         Trust = StoreTrust.RolledBack;
         StoreFlag(effects);
