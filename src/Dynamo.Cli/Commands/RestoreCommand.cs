@@ -43,7 +43,8 @@ internal static class RestoreCommand
 
     private const string AcknowledgeDetails = """
         A node whose restore has left out data, or may have brought back deleted keys, reports that in its log and in
-        'dynamo status'. This command prints the reports of all members, and erases them.
+        'dynamo status'. So does one that has returned to a snapshot of its disk. This command prints the reports of
+        all members, and erases them.
 
         Examples:
           dynamo restore acknowledge
@@ -101,14 +102,14 @@ internal static class RestoreCommand
     }
 
     private static DocumentedCommand Acknowledge(Session session) => session.Bind(
-        new DocumentedCommand("acknowledge", "Erase the reports of finished restores.", AcknowledgeDetails),
+        new DocumentedCommand("acknowledge", "Erase the reports of restores and rollbacks.", AcknowledgeDetails),
         async (parse, node, cancel) =>
         {
             var reports = await RestoreReports.Read(node, session.Access(parse), cancel);
             if (reports.Unfinished is [_, ..] reasons) throw Failure(string.Join('\n', reasons));
             await reports.Acknowledge(cancel);
-            var summary = reports.Notes.Count == 0 ? "No member has a report." : "These reports are acknowledged.";
-            return session.Print(
-                parse, new { Acknowledged = reports.Notes }, string.Join('\n', [.. reports.Notes, summary]));
+            var notes = reports.Unacknowledged;
+            var summary = notes.Count == 0 ? "No member has a report." : "These reports are acknowledged.";
+            return session.Print(parse, new { Acknowledged = notes }, string.Join('\n', [.. notes, summary]));
         });
 }

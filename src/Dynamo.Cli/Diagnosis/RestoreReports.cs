@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Dynamo.Cli.Http;
 using Dynamo.Core.Consensus;
 using Dynamo.Core.Restoring;
+using Dynamo.Core.Safety;
 using Dynamo.Http;
 
 namespace Dynamo.Cli.Diagnosis;
@@ -19,8 +20,11 @@ internal sealed class RestoreReports(MemberReport[] members, MemberConnector con
             : CausesOf(row, GroupFindings.RestoringCheck)),
     ];
 
-    /// <summary>The notes that await an acknowledgement.</summary>
+    /// <summary>The notes of restores.</summary>
     public List<string> Notes => [.. members.SelectMany(static row => CausesOf(row, RestoreReport.Check))];
+
+    /// <summary>The <see cref="Notes"/>, and the rollbacks that members have detected.</summary>
+    public List<string> Unacknowledged => [.. members.SelectMany(UnacknowledgedOf)];
 
     /// <summary>Whether any member stores a key.</summary>
     public bool HasKeys => members.Any(static row => row.Report?.Keys > 0);
@@ -39,15 +43,18 @@ internal sealed class RestoreReports(MemberReport[] members, MemberConnector con
         if (Unfinished is [_, ..] reasons) throw new CommandFailure(ExitCode.Unavailable, string.Join('\n', reasons));
     }
 
-    /// <summary>Erases the <see cref="Notes"/>.</summary>
+    /// <summary>Erases the <see cref="Unacknowledged"/> reports.</summary>
     public async Task Acknowledge(CancellationToken cancel)
     {
-        foreach (var (member, _, _, _) in members.Where(static row => CausesOf(row, RestoreReport.Check).Any()))
+        foreach (var (member, _, _, _) in members.Where(static row => UnacknowledgedOf(row).Any()))
         {
             using var client = (await connector.Connect(member.Name, member.Url, null, cancel)).Client;
             await client.Send(HttpMethod.Post, "/admin/backup/acknowledge-restore", new JsonObject(), cancel);
         }
     }
+
+    private static IEnumerable<string> UnacknowledgedOf(MemberReport row) =>
+        CausesOf(row, RestoreReport.Check).Concat(CausesOf(row, NodeChecks.RollbackCheck));
 
     private static IEnumerable<string> CausesOf(MemberReport row, string check) =>
         from finding in row.Report?.Findings ?? [] where finding.Check == check select finding.Cause;

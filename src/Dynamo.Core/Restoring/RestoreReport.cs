@@ -75,7 +75,7 @@ internal sealed class RestoreReport(NodeId self, INodeStore store, Func<RequestI
         }
     }
 
-    /// <summary>Erases the notes, and responds to the coordinator once that is durable.</summary>
+    /// <summary>Erases the notes and the report of a rollback, and responds once that is durable.</summary>
     public void Acknowledge(RequestId request, bool isRestoring, Effects effects)
     {
         if (isRestoring)
@@ -87,7 +87,7 @@ internal sealed class RestoreReport(NodeId self, INodeStore store, Func<RequestI
 
         var id = new WriteId(nextId().Value);
         _acknowledgements.Add(id, request);
-        effects.Write(id, [Change([])]);
+        effects.Write(id, [Change([]), StoreInfo.ForgetRollback()]);
     }
 
     public void OnWritten(WriteId id, WriteResult result, Effects effects)

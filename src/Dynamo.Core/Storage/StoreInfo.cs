@@ -47,6 +47,9 @@ internal sealed record StoreInfo(string? Id, bool IsRefilling)
         return new StoreChange.PutMetadata(RollbackEntryName, writer.ToArray());
     }
 
+    /// <summary>Returns the change that erases <see cref="RolledBackAt"/>.</summary>
+    internal static StoreChange.PutMetadata ForgetRollback() => new(RollbackEntryName, Array.Empty<byte>());
+
     /// <summary>Returns the change that records a store id and the number of the node's latest start.</summary>
     internal static StoreChange.PutMetadata Assign(ulong id, ulong incarnation)
     {

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Dynamo.Embedded;
 
 namespace Dynamo.Cli.Tests.Copy;
@@ -31,6 +32,14 @@ public sealed class RolledBackDirectoryTests : CopyFixture
 
         await Eventually("status reports the rollback", async () =>
             (await Run(cluster, "status")).Text.Contains("node2 detected at ", StringComparison.Ordinal));
+
+        await Eventually("nothing else needs action", async () =>
+            JsonNode.Parse((await Run(cluster, "status", "--json")).Text)!["findings"]!.AsArray()
+                .Where(static finding => (string?)finding!["severity"] != "note")
+                .All(static finding => ((string)finding!["cause"]!).Contains("detected at")));
+        Exits(1, await Run(cluster, "status"));
+        Assert.Contains("node2 detected at ", Exits(0, await Run(cluster, "restore", "acknowledge")).Text);
+        await Eventually("status succeeds", async () => (await Run(cluster, "status")).ExitCode == 0);
     }
 
     private static Task<ToolRun> Run(EmbeddedCluster cluster, params string[] arguments) =>

@@ -180,7 +180,7 @@ internal sealed class StaleRowRemoval(INodeStore store, ClusterView first, Func<
         if (awaited == _reported) return;
         _reported = awaited;
         var finding = new HealthFinding(
-            HealthSeverity.Warning, "rolled_back", _view.Self.Name,
+            HealthSeverity.Warning, "stale_rows", _view.Self.Name,
             $"{_view.Self} was restored or rolled back, and serves none of its ordinary rows until it has "
                 + "compared them with the other owners.",
             awaited is "" ? "Do not stop another node." : $"It may be waiting for {awaited}. Start what is down.");

@@ -5,6 +5,9 @@ namespace Dynamo.Core.Safety;
 /// <summary>The health checks of one node, which are functions of its <see cref="NodeReport"/>.</summary>
 internal static class NodeChecks
 {
+    /// <summary>The check of a rollback that has not been acknowledged.</summary>
+    public const string RollbackCheck = "rolled_back";
+
     /// <summary>The size from which the reusable space inside a store is worth mentioning.</summary>
     public const long MinReusableBytes = 16 << 20;
 
@@ -129,10 +132,11 @@ internal static class NodeChecks
                 "See 'dynamo link' for details.");
         if (report.RolledBackAt is { } at && report.Clock - at < RollbackRetention)
             yield return new(
-                Note, "rolled_back", node,
+                Warning, RollbackCheck, node,
                 $"{node} detected at {TimeText.Of(at)} that its data directory had been rolled back to an earlier "
                     + $"copy. Values that the other owners lacked are in buckets named {SetAsideBucket.Prefix}*.",
                 "Most were deleted since. Deleted keys may have returned where no other owner had its data. "
-                    + "See docs/operations/backup-restore.md#snapshots-and-file-copies.");
+                    + "Check the data (docs/operations/backup-restore.md#snapshots-and-file-copies), then run "
+                    + "'dynamo restore acknowledge'.");
     }
 }
