@@ -338,7 +338,8 @@ internal sealed class Coordinator : INodeMachine
         _awaitedStamp = stamp;
         foreach (var request in _inFlight.Values)
         {
-            if (request.PredatesRingState || request is InFlightListing or InFlightFind || request.HeldRequest is not null) continue;
+            if (request.PredatesRingState || request.HeldRequest is not null
+                || request is InFlightListing or InFlightFind or InFlightConsistentFind) continue;
             request.PredatesRingState = true;
             _earlierRequests++;
         }
@@ -433,6 +434,8 @@ internal sealed class Coordinator : INodeMachine
         ListRequest list => new InFlightListing(_node, origin, list),
         // The host handles the paging steps; only the first reaches the coordinator.
         ReadListing read => new InFlightListing(_node, origin, new ListRequest(read.Bucket)),
+        FindRequest { ReturnsCandidates: false } find when View?.ConsistentTypeOf(find.Range.Bucket) is not null =>
+            new InFlightConsistentFind(_node, origin, find),
         FindRequest find => new InFlightFind(_node, origin, find),
         _ => throw new UnreachableException(),
     };

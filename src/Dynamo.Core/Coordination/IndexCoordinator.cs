@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Dynamo.Core.Consensus;
 using Dynamo.Core.Replication;
 
 namespace Dynamo.Core.Coordination;
@@ -9,6 +10,7 @@ namespace Dynamo.Core.Coordination;
 ///   hint survey -> plan (ListPlan) -> merge the owners' index pages in order
 ///     the owners agree on a row       it is a match
 ///     they differ, or have siblings   fetch and merge their version metadata for the key, which decides
+///     they differ on a consistent key read it, because its latest version may never be chosen
 /// </code>
 /// The result is exactly the keys for which a get would return a value with the term, or an error. Rows agree if they
 /// come from the same versions. An owner that times out or whose store fails is replaced, and a ring change restarts
@@ -22,6 +24,8 @@ internal sealed class IndexCoordinator
     // The maximum number of keys in one request for version metadata.
     private const int MaxKeysPerRequest = 256;
 
+    private const int MaxParallelReads = 32;
+
     private static readonly TimeSpan SurveyRetryDelay = TimeSpan.FromMilliseconds(500);
 
     private readonly RequestId _id;
@@ -33,6 +37,8 @@ internal sealed class IndexCoordinator
     private readonly List<Source> _sources = [];
     private readonly List<Candidate> _candidates = [];
     private readonly SortedDictionary<NodeId, List<PartitionedKey>> _suspectedMismatches = [];
+    private readonly SortedDictionary<Key, Record> _committed = [];
+    private readonly SortedSet<Key> _reading = [];
     private ClusterView _view;
     private ListPlan _plan;
     private ImmutableArray<ImmutableArray<NodeId>> _owners = [];
@@ -55,6 +61,9 @@ internal sealed class IndexCoordinator
 
     /// <summary>The number of subqueries so far. Pages that share a request id must continue the count.</summary>
     public ulong QueryCount { get; set; }
+
+    /// <summary>Whether the caller reads the keys that <see cref="TakeDoubtful"/> returns.</summary>
+    public bool ReadsDoubtfulKeys { get; init; }
 
     /// <summary>The time at which to call <see cref="OnTime"/>. An earlier call does nothing.</summary>
     public Instant Deadline
@@ -126,6 +135,25 @@ internal sealed class IndexCoordinator
         Advance(now, effects);
     }
 
+    /// <summary>Returns a consistent key that the caller must read and pass to <see cref="OnRead"/>, or null.</summary>
+    public Key? TakeDoubtful()
+    {
+        if (Outcome is not null || _reading.Count == MaxParallelReads) return null;
+        foreach (var candidate in _candidates)
+            if (IsUnread(candidate) && _reading.Add(candidate.Key.Key)) return candidate.Key.Key;
+        return null;
+    }
+
+    /// <summary>Handles the result of reading a doubtful key.</summary>
+    public void OnRead(Key key, CallResult read, Instant now, Effects effects)
+    {
+        _reading.Remove(key);
+        Outcome ??= read.Failure;
+        if (Outcome is not null) return;
+        _committed[key] = read.Record;
+        if (_reading.Count == 0) Advance(now, effects);
+    }
+
     /// <summary>Restarts the query if the ring has changed, since a former owner may have dropped its rows.</summary>
     public void OnView(ClusterView view, Instant now, Effects effects)
     {
@@ -163,7 +191,10 @@ internal sealed class IndexCoordinator
         _ => default,
     };
 
-    private ListPlan NewPlan() => new(_view, _request.Range.Bucket) { QueriesAllVoters = _request.ReturnsCandidates };
+    private ListPlan NewPlan() => new(_view, _request.Range.Bucket);
+
+    private bool IsUnread(Candidate candidate) =>
+        candidate.IsUnverified && ReadsDoubtfulKeys && !_committed.ContainsKey(candidate.Key.Key);
 
     private RequestId NextId() => ListCoordinator.SubqueryIdOf(_id, ++QueryCount);
 
@@ -195,8 +226,9 @@ internal sealed class IndexCoordinator
                 continue;
             }
 
-            if (RequestVersionMetadata(now, effects)) return;
+            if (RequestVersionMetadata(now, effects) || _candidates.Exists(IsUnread)) return;
             _candidates.RemoveAll(candidate => candidate.IsUnverified && !IsMatch(candidate, now));
+            _committed.Clear();
             _bytes = 0;
             for (var i = 0; i < _candidates.Count; i++)
             {
@@ -327,6 +359,7 @@ internal sealed class IndexCoordinator
             keys.Add(candidate.Key);
         }
 
+        if (ReadsDoubtfulKeys) merged = _committed[candidate.Key.Key];
         var visible = merged.Visible(_view.PropertiesOf(_range.Bucket).IsLastWriteWins, now);
         return IndexField.IsBuiltIn(_range.Field) ? visible.Length > 0 : HasTerm(visible, candidate.Place.Term.Span);
     }

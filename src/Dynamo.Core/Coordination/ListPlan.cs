@@ -44,8 +44,9 @@ internal sealed class ListPlan
     /// <summary>Whether every node has responded to the <see cref="HintSurvey"/>.</summary>
     public bool IsSurveyed { get; set; }
 
-    /// <summary>Whether to query every usable voter of a consistent type instead of a majority.</summary>
-    public bool QueriesAllVoters { get; init; }
+    // In a mere majority, a version that is never chosen can hide the chosen one, or agree with a stale voter.
+    // A listing of buckets reads no doubtful key, so each further voter could only add stale ones.
+    private bool QueriesAllVoters => !TypedBucket.IsType(_bucket!);
 
     public bool IsAvailable(NodeId node) => _view.IsReachable(node) && !Unresponsive.Contains(node);
 

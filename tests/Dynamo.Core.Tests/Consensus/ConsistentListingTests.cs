@@ -92,6 +92,34 @@ public sealed class ConsistentListingTests
         Assert.Equal(Names[50..], NamesOf(Run(c, Begin(c, stale, isIndexQuery: false))));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_result_agrees_with_later_reads_after_writes_that_only_one_voter_has_accepted(bool isIndexQuery)
+    {
+        var c = new ConsistentCluster(partitions: 16);
+        var (writer, stale) = (c.Cluster.Nodes[0], c.Cluster.Nodes[1]);
+        c.Run(10);
+        WriteAll(c);
+        c.Cluster.Wire = (from, to, message) => to != stale || from == stale || message is not PaxosAccept;
+        foreach (var name in Names[20..40]) c.Put(writer, null, KeyOf(name));
+        c.Cluster.Wire = (_, to, message) => to == writer || message is not PaxosAccept;
+        List<ConsistentWriteRequest> writes =
+        [
+            .. Names[..20].Select(static name => Write(null, key: KeyOf(name))),
+            .. Names[20..40].Select(static name => Write("again", key: KeyOf(name))),
+        ];
+        var outcomes = writes.ConvertAll(write => c.Cluster.Begin(writer, write));
+        c.RunUntil(() => outcomes.TrueForAll(static outcome => outcome.Count > 0));
+        c.Cluster.Wire = static (_, _, _) => true;
+
+        var found = NamesOf(Run(c, Begin(c, writer, isIndexQuery)));
+        c.Cluster.Kill(writer);
+        c.Run(5);
+
+        Assert.Equal(Names.Where(name => c.Read(stale, KeyOf(name)) is not null), found);
+    }
+
     private static void WriteAll(ConsistentCluster c)
     {
         foreach (var name in Names) c.Put(c.Cluster.Nodes[0], "v", KeyOf(name));
