@@ -21,6 +21,21 @@ internal readonly record struct BucketScope(string Type, bool IsSorted = false)
         return isOrdinary ? new(name) : new(type, IsSorted: true);
     }
 
+    /// <summary>Returns an error if a new type would hide sorted buckets, or have its own hidden.</summary>
+    public static DynamoError? CheckNewType(
+        string name, bool isConsistent, IReadOnlyDictionary<string, BucketType> types)
+    {
+        if (isConsistent && types.ContainsKey(name + Suffix)) return Conflict(name);
+        return Parse(name, types) is { IsSorted: true, Type: var type } && types.ContainsKey(type)
+            ? Conflict(type)
+            : null;
+
+        static DynamoError Conflict(string type) => new(
+            ErrorCode.ConsistencyConflict,
+            $"A type named {type}{Suffix} would hide the sorted buckets of the consistent type {type}. "
+            + "Choose another name.");
+    }
+
     /// <summary>Returns the scope of a type and a result of <see cref="TypedBucket.BucketOf"/>.</summary>
     public static BucketScope Of(string type, string bucket) => new(type, bucket is [SortedBucket.Mark, ..]);
 

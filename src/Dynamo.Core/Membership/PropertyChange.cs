@@ -8,7 +8,7 @@ internal static class PropertyChange
         string bucket, BucketProperties? properties, RingState rings, PropertyTable known) =>
         CheckTableType(bucket, properties) ?? CheckReplicate(bucket, properties, rings, known)
             ?? CheckConsistent(bucket, properties, rings) ?? CheckNewConsistent(bucket, properties, rings, known)
-            ?? BucketTypes.Reject(bucket, properties, known.Entries);
+            ?? CheckTypeName(bucket, properties, known) ?? BucketTypes.Reject(bucket, properties, known.Entries);
 
     /// <summary>Returns whether a change asks for a consistent type that this node cannot use yet.</summary>
     public static bool CreatesConsistentType(string bucket, BucketProperties? properties, RingState rings) =>
@@ -24,6 +24,11 @@ internal static class PropertyChange
             $"{type.Name} is a consistent bucket type with n_val {type.NVal}. Neither n_val nor consistent can be "
             + "changed, for the type or for a bucket: create another type.");
     }
+
+    private static DynamoError? CheckTypeName(string bucket, BucketProperties? properties, PropertyTable known) =>
+        properties is null || !TypedBucket.IsType(bucket) || BucketTypes.IsActive(bucket, known.Entries)
+            ? null
+            : BucketScope.CheckNewType(TypedBucket.TypeOf(bucket), properties.Consistent, known.Types);
 
     // A TTL would delete items, and table definitions with them. Only the changes that create the type are allowed.
     private static DynamoError? CheckTableType(string bucket, BucketProperties? properties)

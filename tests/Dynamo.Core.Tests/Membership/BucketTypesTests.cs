@@ -122,6 +122,20 @@ public class BucketTypesTests
     }
 
     [Fact]
+    public void No_type_hides_the_sorted_buckets_of_a_consistent_type()
+    {
+        var cluster = new ConsistentCluster().Cluster;
+        Set(cluster, First, TypedBucket.OfType("old:sorted"), BucketProperties.Standard);
+
+        Assert.Contains("would hide", Create($"{ConsistentCluster.Type}:sorted", isConsistent: false).Message);
+        Assert.Contains("would hide", Create("old", isConsistent: true).Message);
+        Assert.IsType<Stored>(Create("old", isConsistent: false));
+
+        Outcome Create(string type, bool isConsistent) =>
+            cluster.SetProperties(First, TypedBucket.OfType(type), new BucketProperties { Consistent = isConsistent });
+    }
+
+    [Fact]
     public void A_concurrent_property_change_does_not_undo_an_activation()
     {
         var cluster = new VirtualCluster(3);
