@@ -58,6 +58,25 @@ public sealed class SecureConfigurationTests : IDisposable
         Assert.Contains("dynamo.http.tls", Assert.Single(fault.Errors));
     }
 
+    [Fact]
+    public void An_access_key_whose_tables_are_an_unset_variable_is_an_error()
+    {
+        File.WriteAllText(_file, """
+            dynamo { node.name = node1, cluster.members = ["node1@127.0.0.1:9001"] }
+            reader { secret = s3cret, may = read, tables = ${?DYNAMO_TEST_UNSET} }
+            dynamo.dynamodb.access-keys = [
+              { id = direct, secret = s3cret, may = write, tables = ${?DYNAMO_TEST_UNSET} }
+              ${reader} { id = inherited }
+              ${reader} { id = overridden, tables = [orders] }
+            ]
+            """);
+
+        Assert.Collection(
+            Assert.Throws<ConfigException>(() => NodeConfig.Load(_file, [])).Errors,
+            static error => Assert.Contains("\"direct\"; its field 'tables' refers to a variable", error),
+            static error => Assert.Contains("\"inherited\"; its field 'tables' refers to a variable", error));
+    }
+
     [Theory]
     [InlineData("production.conf", "riak.require-tls = on")]
     [InlineData("tls.conf", "riak.require-tls = on")]

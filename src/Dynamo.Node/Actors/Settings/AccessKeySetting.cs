@@ -17,22 +17,15 @@ internal sealed record AccessKeySetting(string Id, string May, string Secret, st
     /// <summary>The table names, or prefixes followed by <c>*</c>, that the permission covers; null for all.</summary>
     public IReadOnlyList<string>? Tables { get; init; }
 
-    /// <summary>Whether the entry's field <c>tables</c> was an optional substitution that is undefined.</summary>
-    internal bool HasUnsetTables { get; init; }
-
     /// <summary>The locations that the access key's exports and imports may use.</summary>
     internal IReadOnlyList<ObjectLocation> S3Prefixes { get; init; } = [];
 
     /// <summary>Returns the ID and permission, never the secret.</summary>
     public override string ToString() => $"{Id} may {May}";
 
-    /// <summary>Returns a warning for each way in which the keys' limits to tables have no effect.</summary>
+    /// <summary>Returns a warning if the keys' limits to tables have no effect.</summary>
     internal static IEnumerable<string> Warnings(IReadOnlyList<AccessKeySetting> keys, bool requiresToken)
     {
-        foreach (var key in keys.Where(static key => key is { HasUnsetTables: true, Tables: null })
-            .DistinctBy(static key => (key.Id, key.May)))
-            yield return $"The access key \"{key.Id}\" may {key.May} every table, because its field 'tables' refers to "
-                + "a variable that is not set. Set the variable, or remove the field.";
         if (!requiresToken && keys.Any(static key => key.Tables is not null))
             yield return "Access keys are limited to tables, but the HTTP port requires no token, so any client that "
                 + "reaches it can read and change every table. Set dynamo.http.token-file.";
@@ -60,6 +53,9 @@ internal sealed record AccessKeySetting(string Id, string May, string Secret, st
             var prefix = $"{Key} has the entry \"{id}\"";
             if (!AccessKeyId.IsValid(id))
                 errors.Add($"{prefix}; its id must have {AccessKeyId.Rule}.");
+            else if (tables is null && isUnset)
+                errors.Add($"{prefix}; its field 'tables' refers to a variable that is not set. Set the variable, or "
+                    + "remove the field to allow every table.");
             else if (tables is [])
                 errors.Add($"{prefix}; its field 'tables' must be a list such as [orders, \"shop-*\"].");
             else if (tables?.FirstOrDefault(static table => !TablePattern.IsValid(table)) is { } invalid)
@@ -72,7 +68,6 @@ internal sealed record AccessKeySetting(string Id, string May, string Secret, st
                 yield return new AccessKeySetting(id, may, secret, file)
                 {
                     Tables = tables,
-                    HasUnsetTables = isUnset,
                     S3Prefixes = locations.OfType<ObjectLocation>().ToArray(),
                 };
         }
