@@ -23,7 +23,7 @@ public sealed class SecurityWarningTests(ITestOutputHelper output) : IDisposable
     {
         await File.WriteAllTextAsync(Tokens, "good\n#s3cret\n");
 
-        var findings = await Doctor(Configure(remoteDays: 5));
+        var findings = await Doctor(Configure(remoteDays: 5), "dynamo.riak.require-tls=off");
 
         Assert.Contains("dynamo.riak.require-tls", Assert.Single(findings["warn exposure"]));
         Assert.Empty(findings["ok exposure"]);
@@ -81,7 +81,7 @@ public sealed class SecurityWarningTests(ITestOutputHelper output) : IDisposable
     {
         await File.WriteAllTextAsync(Tokens, "# revoked\n");
         await using var nodes = new NodeProcesses(output, 1) { Config = Configure(remoteDays: 5) };
-        nodes.Start(0, "dynamo.riak.require-tls=on");
+        nodes.Start(0);
         await Eventually(() => !nodes.Alive.Any() || nodes.Log.Contains("listening on"));
         Assert.True(nodes.Alive.Any(), nodes.Log);
         // Events are logged asynchronously, so this one can follow the line above.

@@ -90,7 +90,7 @@ internal sealed class DynamoRiak : IAsyncDisposable
     internal static string PlaintextWarning(int port, bool hasCertificate, bool requiresTls) =>
         hasCertificate && !requiresTls
             ? $"TLS is enabled, but the Protocol Buffers port {port} also accepts tokens and data in plaintext. "
-                + "Set dynamo.riak.require-tls = on once all clients use StartTLS."
+                + "Remove dynamo.riak.require-tls = off once all clients use StartTLS."
             : "";
 
     /// <summary>Rejects new requests and waits for in-flight requests. Call it before disposing.</summary>

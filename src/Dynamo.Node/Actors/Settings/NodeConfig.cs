@@ -222,7 +222,7 @@ public sealed record NodeConfig
         var httpPort = reader.Number("dynamo.http.port", 0, 65535);
         var httpUrl = HttpUrlSetting.Read(reader, errors);
         var riakPort = reader.NumberOrOff("dynamo.riak.port", 0, 65535);
-        var riakRequiresTls = reader.Switch("dynamo.riak.require-tls");
+        var riakRequiresTls = reader.SwitchOrAuto("dynamo.riak.require-tls", auto: httpCertificate.Length > 0);
         if (riakPort is not null && riakRequiresTls && !reader.Switch("dynamo.http.tls.enabled"))
             errors.Add("dynamo.riak.require-tls is on, but dynamo.http.tls is not enabled; enable it or turn require-tls off.");
         var requiresToken = token is not null || tokenFile.Length > 0 || tokens.Count > 0;

@@ -131,13 +131,16 @@ internal sealed partial class SettingsReader(Config config, List<string> errors)
     }
 
     /// <summary>Reads a boolean.</summary>
-    public bool Switch(string key)
+    public bool Switch(string key, string keyword = "")
     {
         var text = Text(key);
         if (IsAny(text, On)) return true;
-        if (!IsAny(text, Off)) AddError(key, $"{key} is {Display(text)}; it must be on or off.");
+        if (!IsAny(text, Off)) AddError(key, $"{key} is {Display(text)}; it must be {keyword}on or off.");
         return false;
     }
+
+    /// <summary>Reads a boolean, or <c>auto</c> for the given value.</summary>
+    public bool SwitchOrAuto(string key, bool auto) => Is(Text(key), "auto") ? auto : Switch(key, "auto, ");
 
     /// <summary>Reads a list of strings or objects. One string, such as a variable, may hold several entries.</summary>
     public IReadOnlyList<HoconValue> Entries(string key)
