@@ -13,18 +13,21 @@ public sealed class Cart(IDynamoClient dynamo, string shopper)
     private readonly StoredMap _units = dynamo.DataTypes.Map("carts", shopper);
     private readonly FormerCart _legacy = new(dynamo, shopper);
 
+    /// <summary>Adds one unit of a product, even if the first node that receives it stops responding.</summary>
     public Task Add(string item)
     {
-        var unit = $"{Guid.CreateVersion7()}";
-        return Update(cart => cart.Set(item).Add(unit));
+        var (first, second) = ($"{Guid.CreateVersion7()}", $"{Guid.CreateVersion7()}");
+
+        // The first attempt can arrive after the shopper has removed the unit, so the second cancels it with a flag.
+        return Update(cart => cart.Set(item).Add(first), cart => cart.Set(item).Add(second).Flag(first).Enable());
     }
 
     /// <summary>Removes one unit of a product, by default with the bucket's w of 1.</summary>
     public async Task Remove(string item, WriteOptions? options = null)
     {
         if ((await ReadAny(_legacy.Items)).Contains(item)) await _legacy.Remove(item, options);
-        else if ((await ReadAny(read => _units.GetAsync(read))).Set(item).FirstOrDefault() is { } unit)
-            await Update(cart => cart.Set(item).Remove(unit), options);
+        else if (UnitsOf(await ReadAny(read => _units.GetAsync(read)), item).FirstOrDefault() is { } unit)
+            await Update(cart => cart.Set(item).Remove(unit), cart => cart.Set(item).Remove(unit), options);
     }
 
     /// <summary>Returns the items to display, which may be stale during an outage.</summary>
@@ -34,14 +37,16 @@ public sealed class Cart(IDynamoClient dynamo, string shopper)
     public async Task<IEnumerable<KeyValuePair<string, int>>> Items(ReadOptions? options = null)
     {
         var units = await _units.GetAsync(options);
-        return units.Names(DataKind.Set).SelectMany(item => units.Set(item).Select(_ => item))
+        return units.Names(DataKind.Set).SelectMany(item => UnitsOf(units, item).Select(_ => item))
             .Concat(await _legacy.Items(options))
             .CountBy(static item => item).OrderBy(static item => item.Key, StringComparer.Ordinal);
     }
 
-    // The client never resends a CRDT update. Repeating it here cannot double a unit, but a delayed first attempt can
-    // add one again after its removal. As in the paper, the shop prefers that to a rejected add.
-    private async Task Update(Action<MapUpdate> change, WriteOptions? options = null)
+    private static IEnumerable<string> UnitsOf(SeenMap cart, string item) =>
+        cart.Set(item).Where(unit => !cart.Flag(unit));
+
+    // The client never resends a CRDT update, because it cannot know what a delayed first attempt would do.
+    private async Task Update(Action<MapUpdate> change, Action<MapUpdate> retry, WriteOptions? options = null)
     {
         try
         {
@@ -49,7 +54,7 @@ public sealed class Cart(IDynamoClient dynamo, string shopper)
         }
         catch (DynamoException failure) when (failure.MayTakeEffect)
         {
-            await _units.UpdateAsync(change, options);
+            await _units.UpdateAsync(retry, options);
         }
     }
 

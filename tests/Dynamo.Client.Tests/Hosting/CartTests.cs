@@ -1,3 +1,4 @@
+using System.Reflection;
 using Dynamo.Client;
 using Dynamo.Client.Tests;
 using Dynamo.Core;
@@ -22,6 +23,25 @@ public sealed class CartTests(Nodes nodes) : IClassFixture<Nodes>
         Assert.Equal("honey 1, milk 1", await Text(ann));
         await bob.Add("bread");
         Assert.Equal("bread 1, honey 1, milk 1", await Text(ann));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task An_add_whose_first_attempt_is_delayed_counts_once(bool arrivesAfterRemoval)
+    {
+        await using var services = Services();
+        var dynamo = DispatchProxy.Create<IDynamoClient, SlowClient>();
+        var store = ((SlowClient)dynamo).Store = new DelayingStore(services.GetRequiredService<DynamoClient>());
+        var cart = new Cart(dynamo, $"delayed {arrivesAfterRemoval}");
+
+        await cart.Add("milk");
+        if (!arrivesAfterRemoval) await store.Deliver();
+        Assert.Equal("milk 1", await Text(cart));
+        await cart.Remove("milk");
+        if (arrivesAfterRemoval) await store.Deliver();
+
+        Assert.Equal("", await Text(cart));
     }
 
     [Fact]
@@ -75,4 +95,33 @@ public sealed class CartTests(Nodes nodes) : IClassFixture<Nodes>
 
     private static async Task<string> Text(Cart cart) =>
         string.Join(", ", (await cart.Items()).Select(static item => $"{item.Key} {item.Value}"));
+
+    private class SlowClient : DispatchProxy
+    {
+        public DelayingStore Store { get; set; } = null!;
+
+        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) =>
+            targetMethod!.Name == "get_DataTypes" ? Store : targetMethod.Invoke(Store.Client, args);
+    }
+
+    /// <summary>Holds the first update until it is delivered, and reports that its outcome is unknown.</summary>
+    private sealed class DelayingStore(DynamoClient client) : DataTypeStore
+    {
+        private ClientRequest? _delayed;
+
+        public DynamoClient Client => client;
+
+        public async Task Deliver() => Assert.IsType<Stored>(await Send(_delayed!));
+
+        private protected override Task<Outcome> Execute(ClientRequest request, CancellationToken cancellationToken)
+        {
+            if (request is not PutRequest || _delayed is not null) return Send(request);
+            _delayed = request;
+            return Task.FromResult<Outcome>(new TimedOut(QuorumKind.W, 1, 0, MayTakeEffect: true));
+        }
+
+        private Task<Outcome> Send(ClientRequest request) => (Task<Outcome>)typeof(DataTypeStore)
+            .GetMethod(nameof(Execute), BindingFlags.NonPublic | BindingFlags.Instance)!
+            .Invoke(client, [request, CancellationToken.None])!;
+    }
 }
