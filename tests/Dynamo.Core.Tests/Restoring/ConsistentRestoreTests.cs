@@ -66,6 +66,7 @@ public sealed class ConsistentRestoreTests
         var (one, two) = (c.Cluster.TakeBackup(first), c.Cluster.TakeBackup(second));
         foreach (var key in Keys[..20]) c.Put(first, text: null, key);
         c.RunUntil(() => !Keys[..20].Any(key => c.RowAt(survivor, key).Exists));
+        c.Run(10);
         if (changesEpoch) c.Restart(survivor, wipe: true);
         c.Settle();
 

@@ -13,8 +13,9 @@ internal sealed class RejectedAccepts(ConsensusNode node, ConsensusGroup group) 
 
     public bool IsEmpty => _keys.Count == 0;
 
-    // A round must not preempt the one that has caused the rejection.
-    private TimeSpan Delay => Node.HedgeDelay(group.Configuration) + (group.Proposer.MinPhaseTimeout * 2);
+    // A round must not preempt the one that has caused the rejection. The last phase may date from an outage.
+    private TimeSpan Delay => Node.HedgeDelay(group.Configuration)
+        + TimeSpan.FromTicks(Math.Min(4 * Node.LastPhaseTime.Ticks, Node.Settings.ReplicaTimeout.Ticks));
 
     /// <summary>Notes a rejected ballot that is above the row's. A voter that is not serving compares later.</summary>
     public void Add(Key key, Ballot ballot)
