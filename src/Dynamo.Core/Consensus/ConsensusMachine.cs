@@ -205,7 +205,7 @@ internal sealed class ConsensusMachine : INodeMachine
                 group.Proposer.OnBallotRequest(from, request);
                 break;
             case VoteBatchDue:
-                _node.Batcher.OnTimer();
+                _node.Batcher.OnDue();
                 break;
             case ClearChanges request:
                 _node.Unpublished.LearnEnd(request);

@@ -39,6 +39,12 @@ internal sealed record ConsistentOperation(
     /// <summary>Whether the voter rejects the write instead of competing with another proposer. Node-local.</summary>
     public bool Yields { get; init; }
 
+    /// <summary>Whether no client awaits the operation, so that it may wait for a batch. Node-local.</summary>
+    public bool MayWait { get; init; }
+
+    /// <inheritdoc cref="GetRequest.PrecedesInsert"/>
+    public bool PrecedesInsert { get; init; }
+
     /// <summary>Whether this is a client's write, the only operation that must not be executed twice.</summary>
     public bool IsWrite => Kind == OperationKind.Write;
 

@@ -31,6 +31,9 @@ public sealed record GetRequest(Key Key, GetOptions Options) : ClientRequest
 
     /// <summary>Whether the outcome for a consistent key may have an empty context. It is not serialized.</summary>
     internal bool OmitsContext { get; init; }
+
+    /// <summary>Whether the node's voter prepares a missing key, which is about to be written. Node-local.</summary>
+    internal bool PrecedesInsert { get; init; }
 }
 
 /// <summary>A read of one owner's replica in a client-coordinated get; see <see cref="OwnerRead"/>.</summary>

@@ -24,6 +24,10 @@ internal sealed record CommitRequest(ImmutableArray<TransactionAction> Actions) 
     /// <summary>The most bytes of values. It is not serialized, so only the node's own APIs can raise it.</summary>
     public int MaxBytes { get; init; } = TransactionLimits.MaxBytes;
 
+    /// <summary>Whether a commit may be reported before its intents are applied. It is not serialized.</summary>
+    /// <remarks>That suits keys that are read only by requests which interpret intents, unlike listings.</remarks>
+    public bool RespondsAtDecision { get; init; }
+
     /// <summary>The size of the values, which <see cref="MaxBytes"/> limits.</summary>
     public long Bytes => Actions.Sum(static action => (long)(action.Value?.Body.Length ?? 0));
 

@@ -30,7 +30,7 @@ internal sealed class IdempotencyToken(ApiCall call, string name)
     /// <exception cref="ApiException">The token belongs to a different request, or the read has failed.</exception>
     public async Task<TokenRecord> Read()
     {
-        var get = new GetRequest(_key, new GetOptions { Timeout = call.Remaining });
+        var get = new GetRequest(_key, new GetOptions { Timeout = call.Remaining }) { PrecedesInsert = true };
         var outcome = await call.Node.Execute(get).ConfigureAwait(false);
         if (outcome is NotFound) return default;
         if (outcome is not Found { Siblings: [{ Value.Body: var body }] } found) throw ApiException.From(outcome);

@@ -91,6 +91,7 @@ internal sealed class WriteTransaction(ApiCall call, ItemWrite[] writes, Idempot
             MaxKeys = TransactionOperations.MaxItems + 1,
             MaxBytes = TransactionOperations.MaxStoredBytes,
             MayWriteTables = true,
+            RespondsAtDecision = true,
         };
         var outcome = await call.Node.Execute(commit).ConfigureAwait(false);
         if (outcome is Committed or Canceled) _ = entries.CleanUp(isApplied: outcome is Committed);

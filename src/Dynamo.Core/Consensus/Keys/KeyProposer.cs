@@ -9,7 +9,8 @@ namespace Dynamo.Core.Consensus;
 ///      ^                           |                                  |                              next round
 ///      +------ random backoff -----+--- preempted, or timed out ------+
 /// </code>
-/// If another voter wrote the key last, the first round begins with Requesting, to take over its fast path.
+/// If another voter wrote the key last, the first round begins with Requesting, to take over its fast path. A prepare
+/// that has run ahead of its insert waits for it in Prepared.
 /// </remarks>
 internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key key) : ConsensusTask(node)
 {
@@ -26,9 +27,12 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     private (Ballot Accepted, Record Record) _latest;
     private Record _proposed = Record.Empty;
     private FreshChanges? _fresh;
+
+    // The record of the latest request, if that was left to wait for a batch.
+    private Record? _waiting;
     private int _failures;
     private int _timeouts;
-    private bool _isLarge, _wasRejected, _hasOwnVote;
+    private bool _isLarge, _wasRejected, _hasOwnVote, _isAhead;
 
     // Whether the latest record was read without its value.
     private bool _lacksValue;
@@ -39,6 +43,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         Waiting,
         Requesting,
         Preparing,
+        Prepared,
         Accepting,
     }
 
@@ -56,9 +61,18 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     public void Enqueue(PendingOperation pending)
     {
         _queue.Add(pending);
+        _isAhead = false;
         if (pending.IsBackground) Node.BackgroundRounds++;
         if (_phase == Phase.Idle) StartRound();
-        else WakeBy(pending.Deadline);
+        else if (_phase == Phase.Prepared) SendAccept();
+        else Join(pending);
+    }
+
+    /// <summary>Prepares a key that has no row, although no operation is queued yet.</summary>
+    public void PrepareAhead()
+    {
+        _isAhead = true;
+        if (!Begin(ConsistentRow.None)) Finish();
     }
 
     /// <inheritdoc cref="Proposer.Interrupt"/>
@@ -79,7 +93,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
             return;
         }
 
-        if (_phase is Phase.Preparing or Phase.Accepting)
+        if (_phase is Phase.Preparing or Phase.Accepting && !_isAhead)
         {
             var busyUntil = _isLarge
                 ? Instant.Min(Node.Stalled.BusyUntil, _sentAt + (Node.Settings.RequestTimeout / 2))
@@ -105,6 +119,15 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         else OnVote(from, reply);
     }
 
+    // An accept that has yet to be sent can still serve a read.
+    private void Join(PendingOperation pending)
+    {
+        WakeBy(pending.Deadline);
+        if (Node.Batcher.TryHurry(key) && _phase == Phase.Accepting && _waiting is { } record
+            && pending.Operation.Kind is OperationKind.Read or OperationKind.ReadIfAgreed)
+            pending.Result = (CallStatus.Done, record);
+    }
+
     private void OnVote(NodeId from, PaxosReply reply)
     {
         if (!_votes.Add(from, reply.Vote == Vote.Granted)) return;
@@ -119,9 +142,16 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
 
         if (_votes.HasMajority && !_isLarge) Node.Votes.Add(_sentAt, Node.Now);
         if (_votes.HasMajority) group.Proposer.OnPhaseCompleted(Node.Now - _sentAt);
-        if (_votes.HasMajority && _phase == Phase.Preparing) SendAccept();
+        if (_votes.HasMajority && _isAhead) AwaitInsert();
+        else if (_votes.HasMajority && _phase == Phase.Preparing) SendAccept();
         else if (_votes.HasMajority) OnChosen();
         else if (reply.Vote != Vote.Granted) OnRejected(reply.Vote);
+    }
+
+    private void AwaitInsert()
+    {
+        ForgetRequest();
+        Enter(Phase.Prepared, Node.Settings.ReplicaTimeout);
     }
 
     // Without a majority by now, other disks are slow too. A new round would only queue behind this one, and so would
@@ -305,8 +335,12 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     {
         // Each phase has its own request id, so a late response to an earlier one is never counted.
         _isLarge = record.EstimatedSize >= StalledRows.LargeRowBytes;
-        _votes = !_isLarge && Node.View.WireLevel >= VoteBatcher.Level && _queue[0].Operation.ChangesIntent
-            ? Node.Batcher.Broadcast(group.Configuration, key, message, record.EstimatedSize + key.Name.Length)
+        var isBatched = !_isLarge && Node.View.WireLevel >= VoteBatcher.Level
+            && (_isAhead || _queue[0].Operation.ChangesIntent);
+        _waiting = isBatched && _queue is [{ Operation.MayWait: true }] ? record : null;
+        _votes = isBatched
+            ? Node.Batcher.Broadcast(
+                group.Configuration, key, message, record.EstimatedSize + key.Name.Length, _waiting is not null)
             : Node.Broadcast(group.Configuration, message);
         _sentAt = Node.Now;
         _defersUntil = null;

@@ -49,6 +49,10 @@ internal sealed class Proposer(ConsensusNode node, ConsensusGroup group)
             pending.Respond(node, CallStatus.Backlogged);
         else if (needsRound || !group.IsVoting || IsBusyWith(key)) Enqueue(key, pending);
         else new QuorumRead(node, group, key, pending).Start();
+
+        // The read has just found out whether the key has a row.
+        if (pending.Operation.PrecedesInsert && group.IsServing && node.Absences.Of(key) && !IsBusyWith(key))
+            ProposerFor(key).PrepareAhead();
     }
 
     /// <summary>Hands the ballot that follows a chosen one to another voter, if this node still holds it.</summary>

@@ -5,7 +5,8 @@ namespace Dynamo.Core.Consensus;
 /// <summary>Combines the prepares and accepts for the keys of transactions into one message per voter.</summary>
 /// <remarks>
 /// A batch waits only for the inputs that the node has already queued, among which are the other steps of its
-/// transaction. Each request keeps its own id, ballot and majority.
+/// transaction. Requests that no client awaits wait a few milliseconds for others, whose messages and syncs they then
+/// share. Each request keeps its own id, ballot and majority.
 /// </remarks>
 internal sealed class VoteBatcher(ConsensusNode node) : ConsensusTask(node)
 {
@@ -19,6 +20,7 @@ internal sealed class VoteBatcher(ConsensusNode node) : ConsensusTask(node)
     private readonly SortedDictionary<NodeId, ImmutableArray<Message>.Builder> _requests = [];
     private readonly HashSet<Key> _keys = [];
     private long _bytes;
+    private bool _isDue;
 
     /// <summary>Returns the messages in a batch, or any other message alone.</summary>
     public static ImmutableArray<Message> PartsOf(Message message) => message switch
@@ -38,18 +40,13 @@ internal sealed class VoteBatcher(ConsensusNode node) : ConsensusTask(node)
     }
 
     /// <summary>Works like <see cref="ConsensusNode.Broadcast"/>, for a request with a record of some size.</summary>
-    public VoteCount Broadcast(GroupConfiguration configuration, Key key, Message request, long bytes)
+    public VoteCount Broadcast(GroupConfiguration configuration, Key key, Message request, long bytes, bool mayWait)
     {
         // A voter stores a batch only at its end, so a second request for a key would not see the first one's vote.
         if (_keys.Contains(key) || _keys.Count == MaxRequests || _bytes + bytes > MaxBytes) OnTimer();
-        if (_keys.Count == 0)
-        {
-            // The timer matters only if a failed step has lost the message.
-            Node.Send(Node.Self, new VoteBatchDue());
-            WakeAfter(Node.HedgeDelay(configuration));
-        }
-
+        if (_keys.Count == 0) WakeAfter(Node.Settings.ReplicaTimeout / 100);
         _keys.Add(key);
+        if (!mayWait) TryHurry(key);
         _bytes += bytes;
         var votes = new VoteCount(configuration);
         for (var i = 0; i < configuration.Voters.Length; i++)
@@ -65,9 +62,24 @@ internal sealed class VoteBatcher(ConsensusNode node) : ConsensusTask(node)
         return votes;
     }
 
+    /// <summary>Ends the wait of a key's request. Returns false if none has yet to be sent.</summary>
+    public bool TryHurry(Key key)
+    {
+        if (!_keys.Contains(key)) return false;
+        if (!_isDue) Node.Send(Node.Self, new VoteBatchDue());
+        return _isDue = true;
+    }
+
+    /// <summary>Handles a <see cref="VoteBatchDue"/>, whose batch may have been sent already.</summary>
+    public void OnDue()
+    {
+        if (_isDue) OnTimer();
+    }
+
     public override void OnTimer()
     {
         Stop();
+        _isDue = false;
         foreach (var (voter, requests) in _requests)
             Node.Send(voter, requests is [var only] ? only : new VoteRequests(requests.DrainToImmutable()));
         _requests.Clear();

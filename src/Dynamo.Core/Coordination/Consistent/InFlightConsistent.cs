@@ -51,7 +51,7 @@ internal sealed class InFlightConsistent : InFlightCalls
     {
         if (_write is not { } write)
         {
-            Call(_key, _operation, OnResponse);
+            Call(_key, _get!.PrecedesInsert ? _operation with { PrecedesInsert = true } : _operation, OnResponse);
             return;
         }
 

@@ -214,6 +214,7 @@ internal sealed class VoterCall(
     // Returns the form in which this owner's voter may execute the operation out of turn, or null.
     private ConsistentOperation? LocalAttempt() => operation.Kind switch
     {
+        OperationKind.Read when operation.PrecedesInsert => operation with { Kind = OperationKind.ReadIfAgreed },
         OperationKind.Read => ConsistentOperation.ReadIfAgreed,
         OperationKind.Range => operation,
         _ when PrefersOwnVoter && !Node.Contended.Contains(key, request.Now) => operation with { Yields = true },

@@ -243,9 +243,12 @@ internal sealed class InFlightCommit(CoordinatingNode node, RequestOrigin origin
         var isSame = record.Sequence == _token.Sequence && record.Hash == _hash;
         RespondSoon(isSame ? OutcomeOf(record) : record.Sequence == _token.Sequence ? new TokenReused() : Unknown);
         var isOwnCommit = record.State == TransactionState.Committed && record.Attempt == attempt?.Id;
+
+        // Without peers there are no messages to share, and large values need the backpressure.
+        if (isOwnCommit && request.RespondsAtDecision && HasSmallIntents && Owners > 1) Result = _decided;
         ParallelSteps.Run(2, (step, done) =>
         {
-            if (step == 0) this.ApplyAll(record, outlivesDeadline: true, done);
+            if (step == 0) this.ApplyAll(record, outlivesDeadline: true, done, mayWait: Result is not null);
             else if (attempt is null || isOwnCommit) done(null);
             else Discard(attempt, done);
         }, failure =>

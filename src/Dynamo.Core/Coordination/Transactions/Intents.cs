@@ -53,12 +53,15 @@ internal static class Intents
     /// <param name="record">The record.</param>
     /// <param name="outlivesDeadline">Whether the calls continue after the request's deadline.</param>
     /// <param name="then">The action to run at the end.</param>
+    /// <param name="mayWait">Whether the client has its response already.</param>
     public static void ApplyAll(
-        this InFlightCalls request, TransactionRecord record, bool outlivesDeadline, Action<Outcome?> then) =>
+        this InFlightCalls request, TransactionRecord record, bool outlivesDeadline, Action<Outcome?> then,
+        bool mayWait = false) =>
         ParallelSteps.Run(record.Unresolved.Length, (i, done) =>
         {
             Invariant.Holds(record.State == TransactionState.Committed, "Only a commit applies intents.");
             var apply = ConsistentOperation.Resolve(new Intent(record.IntentIds[i], record.Attempt), isCommitted: true);
+            if (mayWait) apply = apply with { MayWait = true };
             if (outlivesDeadline)
                 request.CallWithOwnTimeout(record.Unresolved[i], apply, result => done(result.Failure));
             else request.Call(record.Unresolved[i], apply, result => done(result.Failure));
