@@ -33,11 +33,10 @@ public class LargePartitionTests
     [Trait("Speed", "Slow")]
     public void Keys_are_repaired_although_a_scan_outlasts_the_response_timeout()
     {
-        var began = _cluster.Now;
-        AssertRepairsLastTwo(Keys("carts").Take(450_000));
+        var took = AssertRepairsLastTwo(Keys("carts").Take(450_000));
 
-        // The build and the listing take 11 s each, if both replicas scan at the same time.
-        Assert.InRange((_cluster.Now - began).TotalSeconds, 22, 27);
+        // The listing takes 11 s, if both replicas scan at the same time.
+        Assert.InRange(took.TotalSeconds, 11, 16);
     }
 
     [Fact]
@@ -55,6 +54,7 @@ public class LargePartitionTests
         var missing = Keys("b").First(static key => MerkleTree.LeafOf(key, 8) <= 100);
         Store(First, keys);
         Store(Second, keys.Append(missing));
+        RestartWithSavedTrees();
         _cluster.Wire = (from, to, message) =>
         {
             if (message is LeafGetReply page) _cluster.SendInstead(from, to, page with { Cursor = null });
@@ -86,16 +86,30 @@ public class LargePartitionTests
     }
 
     // Each node lacks one of the two.
-    private void AssertRepairsLastTwo(IEnumerable<Key> all)
+    private TimeSpan AssertRepairsLastTwo(IEnumerable<Key> all)
     {
         var keys = all.ToList();
         Store(First, keys.SkipLast(1));
         Store(Second, keys.SkipLast(2).Append(keys[^1]));
+        RestartWithSavedTrees();
+        var began = _cluster.Now;
         Assert.True(_cluster.Repair(First));
         var progress = _cluster.Machine(First).SyncProgress;
         Assert.Equal((0L, 2L), (progress.Failed, progress.KeysRepaired));
         Assert.Equal(Row.Record, _cluster.Local(First, keys[^1]));
         Assert.Equal(Row.Record, _cluster.Local(Second, keys[^2]));
+        return _cluster.Now - began;
+    }
+
+    // Saved trees have no leaf map, so the next listing scans every row.
+    private void RestartWithSavedTrees()
+    {
+        foreach (var node in _cluster.Nodes)
+            _cluster.Deliver(node, node, new TreeGet(new RequestId(RequestId.SyncBit), Partition, 3, 0, [0]));
+        _cluster.Run(TimeSpan.FromSeconds(15));
+        foreach (var node in _cluster.Nodes) _cluster.Stop(node);
+        foreach (var node in _cluster.Nodes) _cluster.Start(node);
+        _cluster.Run(TimeSpan.FromSeconds(1));
     }
 
     private IEnumerable<Key> Keys(string bucket) => Enumerable.Range(0, int.MaxValue)

@@ -35,8 +35,8 @@ internal sealed partial class ReplicaTrees(
     private const int MaxListings = 8;
 
     // A page of a listing ends after this time, well within the shortest timeout of an exchange. It first scans a
-    // minimum of rows, so that one that has waited behind others still makes progress.
-    private const int MinListingRows = 2_000;
+    // few times, so that one that has waited behind others still makes progress.
+    private const int MinListingScans = 10;
     private static readonly TimeSpan ListingTime = TimeSpan.FromMilliseconds(250);
 
     // While large pages arrive, other owners get no listing: they would list and send the same rows, key by key.
@@ -52,6 +52,7 @@ internal sealed partial class ReplicaTrees(
     private static readonly TimeSpan RetryAfterFailure = TimeSpan.FromSeconds(10);
     private readonly Action<Key, Record, Instant> _onRowScanned = seen;
     private readonly Dictionary<int, MerkleTree> _trees = [];
+    private readonly LeafMap _leaves = new();
     private readonly Queue<Listing> _listings = new();
     private readonly SortedSet<Key> _corrupt = [];
     private ClusterView? _view;
@@ -123,6 +124,7 @@ internal sealed partial class ReplicaTrees(
         if (_corrupt.Count > 0 && _corrupt.Remove(key)) before = Record.Empty;
         if (_retired?.GetValueOrDefault(TreeIdOf(key.Bucket)) is { } retired) retired.Change(key, before, after);
         else _retired = null;
+        if (before.IsEmpty && _state != State.None) _leaves.Add(key, _view!.Ring.PartitionCount);
         if (_state == State.None || (_state == State.Building && (_cursor is null || key.CompareTo(_cursor) > 0))) return;
         TreeOf(key).Change(key, before, after);
     }
@@ -135,6 +137,7 @@ internal sealed partial class ReplicaTrees(
         _lastBucket = null;
         _retired = null;
         _trees.Clear();
+        _leaves.Clear();
         _treeIds.Clear();
     }
 
@@ -282,6 +285,7 @@ internal sealed partial class ReplicaTrees(
         // Check them all again, in case one was a transient read error.
         if (_isVerifying && _cursor is null) _corrupt.Clear();
         if (_isVerifying) FindCorrupt(page, effects);
+        MapLeaves(_cursor, page);
         var bytes = 0L;
         foreach (var (key, stored) in page)
         {
@@ -345,12 +349,15 @@ internal sealed partial class ReplicaTrees(
     private void Scan(Listing listing, Instant now, Effects effects)
     {
         var request = listing.Request;
-        var page = store.ScanVersionMetadata(partition, listing.Cursor, ScanRows);
+        IReadOnlyList<(Key Key, StoredRecord Stored)> page = [];
+        if (_leaves.NextScan(listing.Cursor, listing.Wanted, ScanRows) is var (after, rows))
+            MapLeaves(after, page = store.ScanVersionMetadata(partition, after, rows));
         foreach (var (key, stored) in page)
         {
             listing.Cursor = key;
             if (_corrupt.Contains(key) || IsConsistent(key, stored.Record)) continue;
-            if (!BelongsToTree(key, request.NVal) || !listing.Wants(MerkleTree.LeafOf(key, _view!.Ring.PartitionCount))) continue;
+            if (!BelongsToTree(key, request.NVal)) continue;
+            if (!listing.Wanted[MerkleTree.LeafOf(key, _view!.Ring.PartitionCount)]) continue;
             listing.Entries.Add(new LeafEntry(key, VersionsHash.Of(stored.Record)));
             if (listing.Entries.Count >= Math.Clamp(request.Limit, 1, MaxPage)) break;
         }
@@ -360,8 +367,7 @@ internal sealed partial class ReplicaTrees(
         {
             cursor = page[^1].Key;
             listing.Cursor = _view!.SkipConsistentType(cursor);
-            listing.Scanned += page.Count;
-            if (listing.Scanned < MinListingRows || now < listing.EndsAt) return;
+            if (++listing.Scans < MinListingScans || now < listing.EndsAt) return;
 
             // A cursor must not reveal a local-only key to a linked cluster, which needs nothing of that bucket.
             if (request.NVal >= LinkedOffset && !_view.PropertiesOf(cursor.Bucket).Replicate)
@@ -376,6 +382,15 @@ internal sealed partial class ReplicaTrees(
         effects.Send(
             listing.From,
             new LeafGetReply(request.Id, TreeStatus.Ready, [.. listing.Entries], last) { Cursor = cursor });
+    }
+
+    // Only changes to existing trees keep the map up to date.
+    private void MapLeaves(Key? after, IReadOnlyList<(Key Key, StoredRecord Stored)> page)
+    {
+        if (_state == State.None) return;
+        var keys = page.Where(row => !IsConsistent(row.Key, row.Stored.Record)).Select(static row => row.Key);
+        var last = page.Count == 0 ? null : _view!.SkipConsistentType(page[^1].Key);
+        _leaves.OnScan(after, last, keys, _view!.Ring.PartitionCount);
     }
 
     // Consistent rows are in no tree, and are hidden from the reaper and from expiry. Consensus maintains them.
@@ -403,8 +418,6 @@ internal sealed partial class ReplicaTrees(
 
     private sealed class Listing
     {
-        private readonly bool[] _wanted = new bool[MerkleTree.Leaves];
-
         public Listing(NodeId from, LeafGet request, Instant endsAt)
         {
             EndsAt = endsAt;
@@ -412,7 +425,7 @@ internal sealed partial class ReplicaTrees(
             Request = request;
             Cursor = request.After;
             foreach (var leaf in request.Leaves)
-                if (leaf < _wanted.Length) _wanted[leaf] = true;
+                if (leaf < Wanted.Length) Wanted[leaf] = true;
         }
 
         public NodeId From { get; }
@@ -421,12 +434,12 @@ internal sealed partial class ReplicaTrees(
 
         public Instant EndsAt { get; }
 
-        public int Scanned { get; set; }
+        public int Scans { get; set; }
 
         public Key? Cursor { get; set; }
 
         public List<LeafEntry> Entries { get; } = [];
 
-        public bool Wants(int leaf) => _wanted[leaf];
+        public bool[] Wanted { get; } = new bool[MerkleTree.Leaves];
     }
 }
