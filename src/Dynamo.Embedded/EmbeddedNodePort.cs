@@ -167,6 +167,10 @@ internal sealed class EmbeddedNodePort(
 
     public double BackgroundShare => _node?.BackgroundShare ?? 1;
 
+    public Task<int> FlushForBackup() => _node?.Backups.FlushRedoLog(() => BackgroundShare) ?? Task.FromResult(0);
+
+    public bool IsBackingUp => _node?.Backups.IsActive == true;
+
     public bool SupportsSnapshots => _node?.Backups.Snapshots is not null;
 
     public async Task OpenSnapshot(string id)

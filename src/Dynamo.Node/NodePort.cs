@@ -164,6 +164,8 @@ internal class NodePort(DynamoSystem initial, BackupJob backups) : IInternalNode
         backups.Snapshots?.Open(id, _node.MarkBackup());
     }
 
+    public Task<int> FlushForBackup() => backups.FlushRedoLog(() => BackgroundShare);
+    public bool IsBackingUp => backups.IsActive;
     public bool SupportsSnapshots => backups.Snapshots is not null;
     public ISnapshotImage? FindSnapshot(string id) => backups.Snapshots?.Find(id);
     public Task<bool> ChangeHold(Func<ConsensusHold, Instant, bool> change) => _node.ChangeHold(change);

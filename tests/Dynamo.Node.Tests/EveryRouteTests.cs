@@ -126,7 +126,7 @@ public sealed class EveryRouteTests(ITestOutputHelper output) : IAsyncLifetime
         var folder = new JsonObject { ["folder"] = $"{_node.Nodes.Folder(0)}-backup" };
         await _node.Post("/admin/backup?force=true", folder.ToJsonString());
         await _node.Get("/admin/backup", until: "'running':false.*'error':null");
-        foreach (var step in (string[])["check", "open", "hold", "release", "seal"])
+        foreach (var step in (string[])["check", "flush", "open", "hold", "release", "seal"])
             await _node.Post($"/admin/backup/snapshot?step={step}&id=1&hold=1&limit_ms=100&force=true");
         var chunkSize = BitConverter.GetBytes(ImageWireFormat.MinChunkBytes);
         await _node.Send("POST", "/admin/backup/image?snapshot=1", chunkSize, ImageWireFormat.ContentType, "SQLite");

@@ -26,14 +26,15 @@ internal sealed class BackupDownloader(string folder, long rate, bool force, str
 
     // The files stay open, so that no other run changes what has been hashed.
     private readonly ConcurrentDictionary<NodeId, (StagedNodeBackup Files, byte[] Hashes)> _prepared = [];
+    private readonly CpuPace _pace = CpuPace.BesideOtherProcesses();
 
     /// <summary>Returns whether a node name is safe to use as the name of a directory.</summary>
     public static bool IsDirectoryName(string name) => NodeId.TryParse(name, out _) && name.Trim('.').Length > 0;
 
     /// <summary>Copies and hashes a node's previous backup, so that its image need not be open meanwhile.</summary>
-    public void Prepare(string name)
+    public async Task Prepare(string name, CancellationToken cancel)
     {
-        if (IsDirectoryName(name)) _prepared[new(name)] = Stage(new(name));
+        if (IsDirectoryName(name)) _prepared[new(name)] = await Stage(new(name), cancel);
     }
 
     public void Dispose()
@@ -63,8 +64,9 @@ internal sealed class BackupDownloader(string folder, long rate, bool force, str
         NodeClient node, NodeId name, SnapshotSession? snapshot, Action<long> onReceived, Func<long> sent,
         Action<long, long> progress, CancellationToken cancel)
     {
-        var (files, hashes) = _prepared.TryRemove(name, out var prepared) ? prepared : Stage(name);
+        var (files, hashes) = _prepared.TryRemove(name, out var prepared) ? prepared : await Stage(name, cancel);
         using var backup = files;
+        if (snapshot is null) await RedoLogFlush.Run([node], cancel);
         var chunk = ImageWireFormat.ChunkSizeFor(backup.Bytes);
         var path = $"{Path}?accept_encrypted=true&force={(force ? "true" : "false")}&rate={rate}";
         if (snapshot is not null) path += $"&snapshot={snapshot.Id}";
@@ -100,7 +102,8 @@ internal sealed class BackupDownloader(string folder, long rate, bool force, str
                     break;
                 case ImageWireFormat.End when image is { } whole && at >= whole.Bytes:
                     if (snapshot is not null) await snapshot.Close(new BackupMember(name.Name, node));
-                    var manifest = OnDisk(() => backup.Finish(whole.Bytes, whole.Mark, whole.HostKind, key));
+                    var manifest = await Paced(
+                        pause => backup.Finish(whole.Bytes, whole.Mark, whole.HostKind, key, pause), cancel);
                     return new StagedBackup(name.Name, backup, manifest, sent());
                 default:
                     throw MalformedResponse(name);
@@ -113,21 +116,25 @@ internal sealed class BackupDownloader(string folder, long rate, bool force, str
     private DataKey Unwrap(string text, NodeId name) => EncryptionCommands.Translating(() =>
         DataKey.Unwrap(WrappedKey.Parse(text) ?? throw MalformedResponse(name), OperatorKeys.Read(keyFile), "The store"));
 
-    private (StagedNodeBackup, byte[]) Stage(NodeId name) => OnDisk(() =>
+    // Its pauses block, so it has a thread of its own.
+    private Task<T> Paced<T>(Func<Action, T> work, CancellationToken cancel) => Task.Factory.StartNew(
+        () => OnDisk(() => work(_pace.Begin(cancel))), cancel, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+    private Task<(StagedNodeBackup, byte[])> Stage(NodeId name, CancellationToken cancel) => Paced(pause =>
     {
-        var backup = new StagedNodeBackup(folder, name);
+        var backup = new StagedNodeBackup(folder, name, pause);
         try
         {
-            return (backup, ChunkHashes(backup, ImageWireFormat.ChunkSizeFor(backup.Bytes)));
+            return (backup, ChunkHashes(backup, ImageWireFormat.ChunkSizeFor(backup.Bytes), pause));
         }
         catch
         {
             backup.Dispose();
             throw;
         }
-    });
+    }, cancel);
 
-    private static byte[] ChunkHashes(StagedNodeBackup backup, int chunk)
+    private static byte[] ChunkHashes(StagedNodeBackup backup, int chunk, Action pause)
     {
         var chunks = (int)Math.Min((backup.Bytes + chunk - 1) / chunk, ImageWireFormat.MaxKnownChunks);
         var body = new byte[4 + (chunks * ImageWireFormat.HashBytes)];
@@ -137,6 +144,7 @@ internal sealed class BackupDownloader(string folder, long rate, bool force, str
         {
             var read = backup.Read((long)i * chunk, bytes);
             ImageWireFormat.Hash(bytes.AsSpan(0, read), body.AsSpan(4 + (i * ImageWireFormat.HashBytes)));
+            pause();
         }
 
         return body;

@@ -86,11 +86,12 @@ internal sealed class ClusterBackup(
         {
             await Reporting(member.Name, async () =>
             {
-                await Task.Run(() => _downloader.Prepare(member.Name), cancel);
+                await _downloader.Prepare(member.Name, cancel);
                 prepared.Add(member);
             });
         }
 
+        await RedoLogFlush.Run([.. prepared.Select(static member => member.Client)], cancel);
         await using var session = new SnapshotSession(prepared, Report);
         var pause = await session.Take(options.MaxPauseMs, options.Force, cancel);
 

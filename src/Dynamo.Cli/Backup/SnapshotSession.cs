@@ -45,7 +45,7 @@ internal sealed class SnapshotSession : IAsyncDisposable
     /// <exception cref="CommandFailure">The member does not respond.</exception>
     public static async Task<(bool IsNeeded, string? Obstacle)> Check(BackupMember member, CancellationToken cancel)
     {
-        var response = await Send(member, "check", StepTimeout, cancel);
+        var response = await Send(member.Client, "check", StepTimeout, cancel);
         return ((bool?)response["needed"] == true,
             (bool?)response["ok"] == true ? null : $"the storage engine of {member.Name} does not support snapshots");
     }
@@ -80,13 +80,14 @@ internal sealed class SnapshotSession : IAsyncDisposable
         _closing.Dispose();
     }
 
-    private static async Task<JsonNode> Send(
-        BackupMember member, string step, TimeSpan timeout, CancellationToken cancel)
+    /// <summary>Requests a step from a node, and returns the response.</summary>
+    /// <exception cref="CommandFailure">The node rejects the step or does not respond.</exception>
+    public static async Task<JsonNode> Send(NodeClient node, string step, TimeSpan timeout, CancellationToken cancel)
     {
         using var limit = TimeoutAfter(timeout, cancel);
         try
         {
-            return await member.Client.Json(HttpMethod.Post, $"{Path}?step={step}", new JsonObject(), limit.Token);
+            return await node.Json(HttpMethod.Post, $"{Path}?step={step}", new JsonObject(), limit.Token);
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
@@ -117,7 +118,7 @@ internal sealed class SnapshotSession : IAsyncDisposable
         {
             try
             {
-                return (bool?)(await Send(member, $"{step}&id={Id}", timeout, cancel))["ok"] == true;
+                return (bool?)(await Send(member.Client, $"{step}&id={Id}", timeout, cancel))["ok"] == true;
             }
             catch (CommandFailure failure)
             {
@@ -144,7 +145,7 @@ internal sealed class SnapshotSession : IAsyncDisposable
     {
         try
         {
-            await Send(member, $"{step}&id={Id}", RenewInterval, cancel);
+            await Send(member.Client, $"{step}&id={Id}", RenewInterval, cancel);
         }
         catch (Exception fault) when (fault is CommandFailure or OperationCanceledException)
         {

@@ -106,6 +106,7 @@ internal static class BackupCommand
             var member = cluster.Members.FirstOrDefault(m => m.Name == wanted)
                 ?? throw UsageError($"There is no node {wanted} in the cluster.");
             using var client = (await new MemberConnector(node, cluster.Self, cluster.Id, session.Access(parse)).Connect(wanted, member.Url, null, cancel)).Client;
+            await RedoLogFlush.Run([client], cancel);
             var body = new JsonObject { ["folder"] = parse.GetValue(to) };
             body["rate"] = (long)parse.GetValue(rate) << 20;
             var path = parse.GetValue(force) ? "/admin/backup?force=true" : "/admin/backup";

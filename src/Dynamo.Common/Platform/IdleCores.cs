@@ -19,6 +19,9 @@ internal sealed class IdleCores
     private Sample? _previous;
     private double _cores;
 
+    /// <summary>Whether the cores that this process uses count as idle, so that only other processes matter.</summary>
+    public bool IncludesOwn { get; init; }
+
     /// <summary>Returns the average of the last second or two, or 0 if no call was made in that time.</summary>
     public double Read()
     {
@@ -28,6 +31,7 @@ internal sealed class IdleCores
 #pragma warning restore RS0030
         if (now - _previous?.At < Interval) return _cores;
         var sample = new Sample(now, Environment.CpuUsage.TotalTime, ReadHostIdleTime());
+        if (IncludesOwn) sample = new Sample(now, TimeSpan.Zero, sample.HostIdle + sample.Used);
         _cores = _previous is { } previous && now - previous.At < Interval * 2
             ? Between(previous, sample, Environment.ProcessorCount)
             : 0;

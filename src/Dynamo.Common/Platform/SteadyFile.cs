@@ -40,8 +40,11 @@ internal sealed class SteadyFile : FileStream
     }
 
     /// <summary>Copies a file to a new, private one, and syncs that. It shares the blocks where it can.</summary>
+    /// <param name="source">The path of the file.</param>
+    /// <param name="target">The path of its copy.</param>
+    /// <param name="pause">Called after each part that is copied.</param>
     /// <exception cref="IOException">The target exists, or a read, write or sync failed.</exception>
-    public static void Copy(string source, string target)
+    public static void Copy(string source, string target, Action? pause = null)
     {
         if (OperatingSystem.IsMacOS())
         {
@@ -55,7 +58,11 @@ internal sealed class SteadyFile : FileStream
         using var from = File.OpenRead(source);
         using var to = new SteadyFile(target, FileMode.CreateNew);
         if (!OperatingSystem.IsLinux() || Control(to._handle, Clone, from.SafeFileHandle) != 0)
-            from.CopyTo(to, StepBytes / 2);
+        {
+            var buffer = new byte[StepBytes / 2];
+            for (int read; (read = from.Read(buffer)) > 0; pause?.Invoke()) to.Write(buffer, 0, read);
+        }
+
         to.Sync();
     }
 

@@ -32,7 +32,7 @@ public sealed class SnapshotBackupTests : ClusterRestoreFixture
         var cluster = await StartWithType(nodes: 1);
         await Eventually("the keys are written", () => WriteAll(cluster, "v"));
         var (backups, url) = (await Backup(cluster), cluster["node1"].Url);
-        bool? wasCopied = null, wasUnchecked = null;
+        bool? wasCopied = null, wasUnchecked = null, wasFlushedFirst = null;
         IDisposable? requests = null;
         using var listeners = DiagnosticListener.AllListeners.Subscribe(new Observer<DiagnosticListener>(listener =>
         {
@@ -44,13 +44,14 @@ public sealed class SnapshotBackupTests : ClusterRestoreFixture
 
         using (requests) Exits(0, await ToolRun.Of("backup", "--all", "--to", backups, "--url", url));
 
-        Assert.Equal((true, true), (wasCopied, wasUnchecked));
+        Assert.Equal((true, true, true), (wasCopied, wasUnchecked, wasFlushedFirst));
 
         void OnRequest(string request)
         {
             bool Is(string step) => request.Contains(
                 $"{url.TrimEnd('/')}/admin/backup/snapshot?step={step}", StringComparison.Ordinal);
             bool Has(string file) => File.Exists(Path.Combine(backups, "dynamo-backup.part", "node1", file));
+            if (Is("flush")) wasFlushedFirst ??= wasCopied is null;
             if (Is("open")) wasCopied ??= Has("store.db");
             if (Is("close")) wasUnchecked ??= Has("store.db") && !Has("manifest.json");
         }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Dynamo.Core.Restoring;
+using Dynamo.Storage;
 
 namespace Dynamo.Http;
 
@@ -8,6 +9,7 @@ namespace Dynamo.Http;
 /// <code>
 ///   step      parameters           result
 ///   check                          "ok": the engine can take part; "needed": the cluster has a consistent type
+///   flush                          flushes a part of the redo log; "rows": what is left; "ok": that is little
 ///   open      id, force            opens the image
 ///   extend    id                   adds the latest commits to it, so that the next hold has little to read
 ///   hold      id, hold, limit_ms   holds consensus, then extends the image; "ok": no other hold was in force
@@ -54,6 +56,7 @@ internal static class ClusterSnapshotEndpoint
             });
         }
 
+        if (step == "flush") return Flush(ctx, port);
         if (ctx.Target.Query("id") is not { Length: > 0 and <= 64 } id) return HttpResponses.Text(ctx, 400, Usage);
         if (port is not { SupportsSnapshots: true })
             return HttpResponses.Text(ctx, 409, "The node's storage engine cannot take part in a snapshot.");
@@ -72,6 +75,16 @@ internal static class ClusterSnapshotEndpoint
             "close" => Apply(ctx, image.Dispose),
             _ => HttpResponses.Text(ctx, 400, Usage),
         };
+    }
+
+    private static async Task Flush(HttpRequestContext ctx, IBackupPort? port)
+    {
+        var rows = port is null ? 0 : await port.FlushForBackup().ConfigureAwait(false);
+        await HttpResponses.JsonObject(ctx, json =>
+        {
+            json.WriteBoolean("ok", rows <= BackupFlush.FewRows);
+            json.WriteNumber("rows", rows);
+        }).ConfigureAwait(false);
     }
 
     private static async Task Open(HttpRequestContext ctx, IBackupPort port, string id)

@@ -1,5 +1,6 @@
 using Dynamo.Core.Admission;
 using Dynamo.Core.Restoring;
+using Dynamo.Storage;
 
 namespace Dynamo.Http;
 
@@ -9,8 +10,14 @@ internal interface IBackupPort
     /// <summary>The node's <see cref="BackgroundPace.Share"/>.</summary>
     double BackgroundShare { get; }
 
+    /// <summary>Whether a backup is flushing or reading the node's store.</summary>
+    bool IsBackingUp { get; }
+
     /// <summary>Whether the node's storage engine can take part in a snapshot of the cluster.</summary>
     bool SupportsSnapshots { get; }
+
+    /// <inheritdoc cref="BackupFlush.Run"/>
+    Task<int> FlushForBackup();
 
     /// <summary>Opens the node's image for a snapshot. Does nothing if the node is down or cannot take part.</summary>
     /// <exception cref="StoreFailedException">The store cannot be flushed or read.</exception>

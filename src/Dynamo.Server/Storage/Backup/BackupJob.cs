@@ -20,6 +20,7 @@ internal sealed class BackupJob : IDisposable
     private readonly Lock _lock = new();
     private BackupProgress? _progress;
     private Task _running = Task.CompletedTask;
+    private int _flushes;
 
     /// <summary>Creates the backup job of a node.</summary>
     /// <param name="folder">Its data folder; null for a node that keeps everything in memory.</param>
@@ -48,6 +49,9 @@ internal sealed class BackupJob : IDisposable
     /// <summary>A task that completes when the running backup, if any, has finished.</summary>
     public Task WhenOver => _running;
 
+    /// <summary>Whether a backup is flushing or reading the node's store.</summary>
+    public bool IsActive => Volatile.Read(ref _flushes) > 0 || _snapshots?.AreOpen == true || !_running.IsCompleted;
+
     /// <summary>Waits until a store has committed or failed the writes handed to it so far.</summary>
     /// <remarks>A backup reads the database file, which lacks the writes that are still queued.</remarks>
     public static Task Flush(IStorageEngine store)
@@ -55,6 +59,21 @@ internal sealed class BackupJob : IDisposable
         var flushed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         store.Enqueue([], _ => flushed.SetResult());
         return flushed.Task;
+    }
+
+    /// <inheritdoc cref="BackupFlush.Run"/>
+    public async Task<int> FlushRedoLog(Func<double> backgroundShare)
+    {
+        if (_folder is null || Export is not null || OpenStores.WriterIn(_folder) is not { } writer) return 0;
+        Interlocked.Increment(ref _flushes);
+        try
+        {
+            return await BackupFlush.Run(writer, backgroundShare).ConfigureAwait(false);
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _flushes);
+        }
     }
 
     /// <summary>Starts a backup. Returns "" on success, or an error message.</summary>
@@ -88,9 +107,10 @@ internal sealed class BackupJob : IDisposable
             _progress = new BackupProgress(target, true, 0, 0, "");
         }
 
-        var throttle = new BackupThrottle(bytesPerSecond, share ?? (static () => 1));
+        share ??= static () => 1;
+        var (throttle, pace) = (new BackupThrottle(bytesPerSecond, share), new CpuPace(share));
         _running = Task.Factory.StartNew(
-            () => Run(_folder, target, throttle, mark), CancellationToken.None, TaskCreationOptions.LongRunning,
+            () => Run(_folder, target, throttle, pace, mark), CancellationToken.None, TaskCreationOptions.LongRunning,
             TaskScheduler.Default);
         return null;
     }
@@ -124,7 +144,7 @@ internal sealed class BackupJob : IDisposable
         _stop.Dispose();
     }
 
-    private void Run(string folder, string target, BackupThrottle rate, BackupMark mark)
+    private void Run(string folder, string target, BackupThrottle rate, CpuPace pace, BackupMark mark)
     {
         var staged = new StagedBackup(target);
         try
@@ -139,9 +159,10 @@ internal sealed class BackupJob : IDisposable
                 DatabaseCopy.Run(source, store, key, rate, (done, all) => ReportProgress(done, all, true, ""), _stop.Token);
             }
 
-            var contents = BackupStore.Finish(store, mark, key);
+            var pause = pace.Begin(_stop.Token);
+            var contents = BackupStore.Finish(store, mark, key, pause);
             key?.Wrapped.Write(files.Path);
-            BackupManifest.Of(staged.Folder, mark, _runtime, contents).Save(staged.Folder);
+            BackupManifest.Of(staged.Folder, mark, _runtime, contents, pause).Save(staged.Folder);
             staged.Finish();
             var bytes = new FileInfo(EncryptedFiles.In(target).DatabaseFor(key)).Length;
             ReportProgress(bytes, bytes, false, "");

@@ -76,9 +76,11 @@ internal sealed record BackupManifest
     [JsonInclude]
     internal BackupSnapshot? Snapshot { get; init; }
 
-    internal static BackupManifest Of(string folder, BackupMark info, string runtime, BackupContents contents)
+    internal static BackupManifest Of(
+        string folder, BackupMark info, string runtime, BackupContents contents, Action? pause = null)
     {
         var keyId = EncryptedFiles.In(folder).ReadKey()?.KeyId;
+        var files = Directory.EnumerateFiles(folder).Order(StringComparer.Ordinal);
         return new BackupManifest
         {
             Format = Math.Max(contents.Format, keyId is null ? PresentFormat : EncryptedFormat),
@@ -94,15 +96,18 @@ internal sealed record BackupManifest
             Refilling = contents.Store.IsRefilling,
             RestoredAt = contents.RestoredAt,
             EncryptionKeyId = keyId,
-            Files = [.. Directory.EnumerateFiles(folder).Order(StringComparer.Ordinal).Select(Describe)],
+            Files = [.. files.Select(file => Describe(file, pause))],
         };
     }
 
     /// <summary>Returns the name, length and checksum of a file.</summary>
-    public static BackupFile Describe(string path)
+    public static BackupFile Describe(string path, Action? pause = null)
     {
         using var file = File.OpenRead(path);
-        return new BackupFile(Path.GetFileName(path), file.Length, Convert.ToHexStringLower(SHA256.HashData(file)));
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        var buffer = new byte[64 << 10];
+        for (int read; (read = file.Read(buffer)) > 0; pause?.Invoke()) hash.AppendData(buffer, 0, read);
+        return new BackupFile(Path.GetFileName(path), file.Length, Convert.ToHexStringLower(hash.GetHashAndReset()));
     }
 
     public void Save(string folder)

@@ -15,16 +15,18 @@ internal static class BackupStore
     private const string RestoredEntryName = VoterIdentity.RestoredAtName;
 
     /// <summary>Marks a copy as a backup and removes its leases, so that it never issues a dot again.</summary>
-    public static BackupContents Finish(string path, BackupMark mark, DataKey? key = null)
+    public static BackupContents Finish(string path, BackupMark mark, DataKey? key = null, Action? pause = null)
     {
         using var copy = Connection.Open(path, key, readOnly: false);
+        copy.PauseStatementsWith(pause);
         PutMetadata(copy, BackupMark.MetadataName, mark.ToBytes().ToArray());
         copy.Execute($"DELETE FROM lease; UPDATE tally SET opened = opened + {OpenCountIncrement}; PRAGMA journal_mode = DELETE");
         var restored = new WireReader(MetadataEntry(copy, RestoredEntryName).GetValueOrDefault().Span);
         var restoredAt = DateTime.UnixEpoch.AddTicks(restored.Signed());
         var info = InfoOf(copy) with { IsRefilling = NodeData.WasRefilling(mark, name => MetadataEntry(copy, name)) };
+        // COUNT(*) would read the whole table in one instruction, without a pause.
         return new BackupContents(
-            copy.Number("SELECT COUNT(*) FROM record"), copy.Number("SELECT COUNT(*) FROM hint"), info,
+            copy.Number("SELECT COUNT(p) FROM record"), copy.Number("SELECT COUNT(*) FROM hint"), info,
             restored.Failed ? null : restoredAt, (int)copy.Number("PRAGMA user_version"));
     }
 
@@ -45,11 +47,11 @@ internal static class BackupStore
     }
 
     /// <summary>Checks a copy's pages and returns the first problem, or null if there is none.</summary>
-    public static string? FindCorruption(string path, DataKey? key = null)
+    public static string? FindCorruption(string path, DataKey? key = null, Action? pause = null)
     {
         using var copy = Connection.Open(path, key, readOnly: false);
         if (Schema.HasRedoLog(copy.Number("PRAGMA user_version"))) return "it lacks the writes of a redo log";
-        return copy.FindDamagedPage();
+        return copy.FindDamagedPage(pause);
     }
 
     /// <summary>Removes the backup mark, making the copy the node's store.</summary>

@@ -12,6 +12,8 @@ internal sealed class SnapshotImages(string folder, string runtime, TimeSpan idl
 {
     private readonly ConcurrentDictionary<string, Image> _images = new(StringComparer.Ordinal);
 
+    public bool AreOpen => !_images.IsEmpty;
+
     /// <summary>Opens an image, and suspends the redo log until it is sealed or closed.</summary>
     /// <exception cref="StoreFailedException">The store cannot be flushed or read.</exception>
     public void Open(string id, BackupMark mark)

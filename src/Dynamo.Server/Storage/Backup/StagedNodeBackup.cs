@@ -21,7 +21,7 @@ internal sealed class StagedNodeBackup : IDisposable
 
     /// <summary>Opens the staged backup of a node, creating it if necessary.</summary>
     /// <exception cref="IOException">The directory cannot be used.</exception>
-    public StagedNodeBackup(string folder, NodeId node)
+    public StagedNodeBackup(string folder, NodeId node, Action? pause = null)
     {
         _current = Recover(folder, node.Name);
         _staging = Path.Combine(PrivateFiles.CreateDirectory(Path.Combine(folder, StagingName)), node.Name);
@@ -33,7 +33,7 @@ internal sealed class StagedNodeBackup : IDisposable
         if (File.Exists(encrypted)) Rename.File(encrypted, store, overwrite: true);
         var previous = EncryptedFiles.In(_current);
         var last = File.Exists(previous.Encrypted) ? previous.Encrypted : previous.Path;
-        if (!File.Exists(store) && File.Exists(last)) SeedFromPrevious(last, store);
+        if (!File.Exists(store) && File.Exists(last)) SeedFromPrevious(last, store, pause);
         PrivateFiles.TryRestrict(store);
 
         // Left by an attempt that was interrupted after its download.
@@ -76,19 +76,19 @@ internal sealed class StagedNodeBackup : IDisposable
     /// <summary>Checks the downloaded database and writes its manifest. The previous backup is not touched.</summary>
     /// <remarks>The key is that of the node's store, or null if it is plaintext.</remarks>
     /// <exception cref="IOException">The database cannot be written, or is damaged.</exception>
-    public BackupManifest Finish(long bytes, BackupMark mark, string runtime, DataKey? key = null)
+    public BackupManifest Finish(long bytes, BackupMark mark, string runtime, DataKey? key = null, Action? pause = null)
     {
         _store.SetLength(bytes);
         _store.Sync();
         Dispose();
-        var contents = Check(_store.Name, mark, key);
+        var contents = Check(_store.Name, mark, key, pause);
         if (key is not null)
         {
             Rename.File(_store.Name, EncryptedFiles.In(_staging).Encrypted);
             key.Wrapped.Write(_store.Name);
         }
 
-        var manifest = BackupManifest.Of(_staging, mark, runtime, contents);
+        var manifest = BackupManifest.Of(_staging, mark, runtime, contents, pause);
         manifest.Save(_staging);
         return manifest;
     }
@@ -142,14 +142,14 @@ internal sealed class StagedNodeBackup : IDisposable
         if (!Directory.EnumerateFileSystemEntries(parent).Any()) Directory.Delete(parent);
     }
 
-    private static void SeedFromPrevious(string last, string store)
+    private static void SeedFromPrevious(string last, string store, Action? pause)
     {
         var copy = store + ".copy";
         try
         {
             // On a copy-on-write file system this takes neither time nor space.
             File.Delete(copy);
-            SteadyFile.Copy(last, copy);
+            SteadyFile.Copy(last, copy, pause);
             Rename.File(copy, store);
         }
         catch (IOException)
@@ -159,13 +159,13 @@ internal sealed class StagedNodeBackup : IDisposable
         }
     }
 
-    private BackupContents Check(string store, BackupMark mark, DataKey? key)
+    private BackupContents Check(string store, BackupMark mark, DataKey? key, Action? pause)
     {
         string? damage;
         try
         {
-            damage = BackupStore.FindCorruption(store, key);
-            if (damage is null) return BackupStore.Finish(store, mark, key);
+            damage = BackupStore.FindCorruption(store, key, pause);
+            if (damage is null) return BackupStore.Finish(store, mark, key, pause);
         }
         catch (SqliteFailure fault) when (fault.IsCorruption)
         {

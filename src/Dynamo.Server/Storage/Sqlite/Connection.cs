@@ -13,7 +13,7 @@ internal class Connection : IDisposable
     // SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE.
     internal const int NoCheckpointOnClose = 1006;
 
-    private const int ReadAheadBytes = 64 << 10;
+    private const int ReadAheadBytes = 64 << 10, InstructionsPerPause = 256;
 
     private readonly List<Statement> _statements = [];
 
@@ -81,12 +81,19 @@ internal class Connection : IDisposable
     public bool HasTable(string name) => Number($"SELECT COUNT(*) FROM sqlite_master WHERE name = '{name}'") > 0;
 
     /// <summary>Checks the structure of all pages, and returns the first problem or null.</summary>
-    public string? FindDamagedPage()
+    public string? FindDamagedPage(Action? pause = null)
     {
-        ReadAhead();
+        ReadAhead(pause);
+        PauseStatementsWith(pause);
         using var check = new Statement(Handle, "PRAGMA quick_check(1)");
         // The first line names the database, and the last describes the problem.
         return check.Step() && check.Text(0) is not "ok" and var damage ? damage[(damage.LastIndexOf('\n') + 1)..] : null;
+    }
+
+    /// <summary>Makes all later statements call an action often, unless it is null. It must not throw.</summary>
+    public void PauseStatementsWith(Action? pause)
+    {
+        if (pause is not null) Handle.OnProgress(InstructionsPerPause, pause);
     }
 
     /// <summary>Sets whether closing the last connection checkpoints and deletes the write-ahead log.</summary>
@@ -101,7 +108,7 @@ internal class Connection : IDisposable
 
     // SQLite checks a tree from its last page to its first, which defeats the operating system's readahead. A file that
     // is not cached would take one disk request per page.
-    private void ReadAhead()
+    private void ReadAhead(Action? pause)
     {
         try
         {
@@ -109,7 +116,10 @@ internal class Connection : IDisposable
             var length = file.Length;
             var first = Math.Max(0, length - GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
             for (var at = first; at < length; at += buffer.Length)
+            {
                 file.Read(buffer.AsSpan(0, (int)Math.Min(buffer.Length, length - at)), at);
+                pause?.Invoke();
+            }
         }
         catch (SqliteFailure)
         {

@@ -15,6 +15,11 @@ internal static class OpenStores
     public static SqliteOptions? OptionsOf(string database) =>
         Stores.TryGetValue(Path.GetFullPath(database), out var store) ? store.Options : null;
 
+    /// <summary>Returns the writer of the store in a directory, or null if it is not open.</summary>
+    /// <exception cref="StoreFailedException">The store is encrypted and not open.</exception>
+    public static Writer? WriterIn(string folder) =>
+        Stores.GetValueOrDefault(Path.GetFullPath(EncryptedFiles.In(folder).DatabaseFor(KeyOf(folder)))).Writer;
+
     public static void Remove(string database) => Stores.TryRemove(Path.GetFullPath(database), out _);
 
     /// <summary>Returns the data key of the store in a directory, or null if it is plaintext.</summary>

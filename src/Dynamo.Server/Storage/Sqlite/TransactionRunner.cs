@@ -85,6 +85,9 @@ internal sealed class TransactionRunner : IDisposable
     /// <inheritdoc cref="StoreTotals.Counts"/>
     public (long Records, long Tombstones) Counts => _totals.Counts;
 
+    /// <inheritdoc cref="RedoLog.LiveRows"/>
+    public int LoggedRows => _log.LiveRows;
+
     public RecentCommits RecentCommits { get; } = new();
 
     /// <summary>The number of logged rows that justify one more sync, or null while no batch is logged.</summary>

@@ -50,6 +50,15 @@ internal sealed class Writer : IDisposable
     /// <remarks>The work must not change anything that reads return.</remarks>
     public string? RunMaintenance(Action<WriterConnection> work) => RunOnThread(() => Transactions.Run(work));
 
+    /// <summary>Runs a function between two batches. Returns its error message, or null.</summary>
+    public Task<string?> RunOnThreadAsync(Func<string?> work)
+    {
+        var result = new TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        if (!Queue.TryEnqueueMaintenance(() => result.SetResult(work()), int.MaxValue))
+            result.SetResult(WriteFailures.StoreClosed);
+        return result.Task;
+    }
+
     /// <summary>Flushes the redo log and runs an action while it stays empty. Writes continue meanwhile.</summary>
     /// <exception cref="StoreFailedException">The flush failed.</exception>
     public void WithEmptyRedoLog(Action action)
@@ -90,15 +99,9 @@ internal sealed class Writer : IDisposable
 
     private int BackupStepRows() => _batch.Count > 0 ? RowsPerBusyBackupStep : RowsPerBackupStep;
 
-    private string? RunOnThread(Func<string?> work)
-    {
-        // A write's callback may call this on the writer thread, where waiting would deadlock.
-        if (Thread.CurrentThread == _thread) return work();
-        var result = new TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously);
-        return Queue.TryEnqueueMaintenance(() => result.SetResult(work()), int.MaxValue)
-            ? result.Task.GetAwaiter().GetResult()
-            : WriteFailures.StoreClosed;
-    }
+    // A write's callback may call this on the writer thread, where waiting would deadlock.
+    private string? RunOnThread(Func<string?> work) =>
+        Thread.CurrentThread == _thread ? work() : RunOnThreadAsync(work).GetAwaiter().GetResult();
 
     private void Run()
     {

@@ -84,6 +84,9 @@ internal sealed class RedoLog : IDisposable
     /// <summary>The segments, with the length that each has durably.</summary>
     public SegmentExtent[] Extents => Array.ConvertAll(_segments, static segment => segment.Extent);
 
+    /// <summary>The number of records that the database lacks.</summary>
+    public int LiveRows => _segments.Sum(static segment => segment.LiveRows);
+
     /// <summary>The approximate size of the records that the database lacks.</summary>
     public long LiveBytes => _segments.Sum(static segment => segment.LiveBytes);
 
