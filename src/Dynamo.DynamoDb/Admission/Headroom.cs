@@ -1,6 +1,8 @@
+using Dynamo.Core.Admission;
+
 namespace Dynamo.DynamoDb;
 
-/// <summary>The share of its time that background work may use without delaying clients. It is thread-safe.</summary>
+/// <summary>The share of the time that a node's jobs may use without delaying clients. It is thread-safe.</summary>
 /// <remarks>
 /// It follows the latency of small requests, by additive increase and multiplicative decrease. The sweep's own requests
 /// count too: they pass the same queues as those of other nodes' clients.
@@ -9,11 +11,19 @@ namespace Dynamo.DynamoDb;
 /// <param name="target">The latency above which a request counts as delayed.</param>
 internal sealed class Headroom(TimeProvider time, TimeSpan target)
 {
-    private const double Floor = 0.05, Step = 0.1, MaxDelayed = 0.1;
+    /// <summary>The longest pause of a job, which is well below the lifetime of a claim.</summary>
+    public static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(5);
+
+    private const double Floor = 0.05, Step = 0.1, MaxDelayed = 0.05;
+
+    // A backup gets the rest, because what jobs write meanwhile stays in the write-ahead log until it ends.
+    private const double ShareBesideBackup = 0.25;
 
     private static readonly TimeSpan Window = TimeSpan.FromMilliseconds(250);
 
     private readonly Lock _lock = new();
+    private readonly TimeBudget _budget = new(MaxPause);
+    private readonly long _createdAt = time.GetTimestamp();
     private long _windowStart = time.GetTimestamp();
     private int _requests, _delayed;
     private double _share = 1;
@@ -21,8 +31,20 @@ internal sealed class Headroom(TimeProvider time, TimeSpan target)
     /// <summary>The share, from 0.05 to 1.</summary>
     public double Share => Volatile.Read(ref _share);
 
-    /// <summary>Returns whether a request that took this long counts as delayed.</summary>
-    public bool IsDelay(TimeSpan took) => took > target;
+    /// <summary>Charges a job's page to the budget of all jobs, and returns the pause before its next one.</summary>
+    /// <param name="page">The time that the page took.</param>
+    /// <param name="workers">The number of pages that the job works on at once.</param>
+    /// <param name="minShare">The share that each of them may use however late requests are.</param>
+    /// <param name="isBackingUp">Whether the node is being backed up.</param>
+    public TimeSpan PauseAfter(TimeSpan page, int workers, double minShare, bool isBackingUp)
+    {
+        lock (_lock)
+        {
+            var share = Math.Max(minShare, isBackingUp ? _share * ShareBesideBackup : _share);
+            return share >= 1 ? TimeSpan.Zero
+                : _budget.PauseAfter(page, share * workers, time.GetElapsedTime(_createdAt));
+        }
+    }
 
     /// <summary>Records a request's time, without the round trips to distant nodes.</summary>
     public void OnRequest(TimeSpan took)
@@ -30,7 +52,7 @@ internal sealed class Headroom(TimeProvider time, TimeSpan target)
         lock (_lock)
         {
             _requests++;
-            if (IsDelay(took)) _delayed++;
+            if (took > target) _delayed++;
             if (time.GetElapsedTime(_windowStart) < Window) return;
             _share = Math.Clamp(_delayed > _requests * MaxDelayed ? _share / 2 : _share + Step, Floor, 1);
             _windowStart = time.GetTimestamp();

@@ -34,7 +34,7 @@ internal sealed class TableAdmission(
     private (long Second, int Count) _rejections;
 
     // A write queues in both of its phases.
-    public Headroom Headroom { get; } = new(time, 2 * settings.QueueTarget);
+    public Headroom Headroom { get; } = new(time, settings.QueueTarget);
 
     /// <summary>The budget for the items that calls read or write, and for their responses.</summary>
     public ItemBudget ItemBytes { get; } = new(memoryBytes / MemoryShares, time);
@@ -117,7 +117,7 @@ internal sealed class TableAdmission(
     private void OnSmallCall(TimeSpan took)
     {
         Headroom.OnRequest(took);
-        if (Headroom.IsDelay(took)) node.TableMailbox()?.Clients.OnDelayedCall(node.View());
+        if (took > 2 * settings.QueueTarget) node.TableMailbox()?.Clients.OnDelayedCall(node.View());
     }
 
     private void WatchMembers()

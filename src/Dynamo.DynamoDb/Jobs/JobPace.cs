@@ -1,10 +1,16 @@
+using Dynamo.Http;
+
 namespace Dynamo.DynamoDb;
 
 /// <summary>Throttles a step while clients are active, and times its checkpoints.</summary>
-/// <remarks>A pause is proportional to the time that the page took, so a job slows down under load.</remarks>
+/// <remarks>
+/// A pause is proportional to the time that the page took, so a job slows down under load. All jobs but the periodic
+/// passes share the node's <see cref="Headroom"/>.
+/// </remarks>
 /// <param name="store">The store, which reports whether clients are active.</param>
-/// <param name="pauseRatio">The longest pause, as a multiple of the time that the page took.</param>
-internal sealed class JobPace(TableStore store, int pauseRatio)
+/// <param name="pauseRatio">The longest pause of a job that runs alone, as a multiple of the page's time.</param>
+/// <param name="workers">The number of pages that the job works on at once, each with its own pace.</param>
+internal sealed class JobPace(TableStore store, int pauseRatio, int workers = 1)
 {
     /// <summary>The ratio for work on one node that a user is waiting for: at least 25% of its time.</summary>
     public const int Prompt = 3;
@@ -15,8 +21,8 @@ internal sealed class JobPace(TableStore store, int pauseRatio)
     /// <summary>The ratio for periodic passes, which work for 5% of their time even if more is free.</summary>
     public const int Routine = 19;
 
-    // Both are well below the lifetime of a claim.
-    private static readonly TimeSpan CheckpointEvery = TimeSpan.FromSeconds(2), MaxPause = TimeSpan.FromSeconds(5);
+    // It is well below the lifetime of a claim.
+    private static readonly TimeSpan CheckpointEvery = TimeSpan.FromSeconds(2);
 
     private long _pageStartedAt = store.Time.GetTimestamp(), _checkpointAt = store.Time.GetTimestamp();
 
@@ -40,9 +46,10 @@ internal sealed class JobPace(TableStore store, int pauseRatio)
     {
         var page = store.Time.GetElapsedTime(_pageStartedAt);
         Worked += page < TableStore.Timeout ? page : TableStore.Timeout;
-        var needed = ratio == Routine || store.Headroom is not { } headroom ? ratio : (1 / headroom.Share) - 1;
-        var pause = store.AreClientsActive ? page * Math.Min(ratio, needed) : TimeSpan.Zero;
-        await RetryLoop.Pause(store.Time, pause < MaxPause ? pause : MaxPause, cancel);
+        var pause = !store.AreClientsActive ? TimeSpan.Zero
+            : ratio == Routine || store.Headroom is not { } headroom ? page * ratio
+            : headroom.PauseAfter(page, workers, 1.0 / (ratio + 1), store.Node is IBackupPort { IsBackingUp: true });
+        await RetryLoop.Pause(store.Time, pause < Headroom.MaxPause ? pause : Headroom.MaxPause, cancel);
         _pageStartedAt = store.Time.GetTimestamp();
     }
 }

@@ -32,7 +32,7 @@ internal sealed class PartWorkers(
     {
         // Such a node would take every claim for expired.
         if (Node.View()?.Clock.IsWrong == true) return null;
-        var paces = Enumerable.Range(0, Workers).Select(_ => new JobPace(task.Store, PauseRatio)).ToList();
+        var paces = Enumerable.Range(0, Workers).Select(_ => new JobPace(task.Store, PauseRatio, Workers)).ToList();
         var parts = await task.ReadParts(scan);
         while (IsWorking && Choose(parts) is { IsEmpty: false } queue)
         {

@@ -76,6 +76,16 @@ public sealed class JobPaceTests
         }
     }
 
+    [Fact]
+    public void Jobs_pause_only_beside_a_backup_while_no_request_is_delayed_and_then_wait_for_each_other()
+    {
+        var (headroom, page) = (new Headroom(_time, TimeSpan.FromMilliseconds(50)), TimeSpan.FromMilliseconds(100));
+
+        Assert.Equal([0, 0, 3, 7], [Pause(false), Pause(false), Pause(true), Pause(true)]);
+
+        double Pause(bool isBackingUp) => headroom.PauseAfter(page, workers: 1, minShare: 0.05, isBackingUp) / page;
+    }
+
     private bool Pauses(TableStore store)
     {
         var pace = new JobPace(store, JobPace.Prompt);
