@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Security.Cryptography;
 using System.Text;
 using static Dynamo.Chaos.Tables.RawRequest;
 
@@ -32,9 +33,12 @@ internal abstract class HttpWorkload
         isGet ? calls.Send(Get(node, item), HasItem) : calls.Send(Put(node, item));
 
     /// <summary>Writes the items below a count.</summary>
-    public Task Fill(HttpCalls calls, int items)
+    public Task Fill(HttpCalls calls, int items) => Write(calls, Enumerable.Range(0, items));
+
+    /// <summary>Writes items in batches.</summary>
+    public Task Write(HttpCalls calls, IEnumerable<int> items)
     {
-        var batches = Enumerable.Range(0, items).Chunk(Batches.Items).ToList();
+        var batches = items.Chunk(Batches.Items).ToList();
         return calls.ForEach(batches.Count, Batches.InFlight, i => calls.Insist(node => PutBatch(node, batches[i])));
     }
 
@@ -82,6 +86,9 @@ internal sealed class TableWorkload(bool hasStream) : HttpWorkload
     /// <summary>The number of items with the same partition key. If it exceeds one, the table has a sort key.</summary>
     public int ItemsPerKey { get; init; } = 1;
 
+    /// <summary>Whether each item has a random index key of its own, instead of one of a thousand.</summary>
+    public bool HasDistinctIndexKeys { get; init; }
+
     private bool IsSorted => ItemsPerKey > 1;
 
     /// <summary>Creates the table, turns its features on, and writes a number of items.</summary>
@@ -117,7 +124,7 @@ internal sealed class TableWorkload(bool hasStream) : HttpWorkload
     public HttpRequestMessage Query(Uri node, int item, bool usesIndex) => Call(node, "Query", $$"""
         { "TableName":"{{Name}}", {{(usesIndex ? "\"IndexName\":\"by-group\"," : "")}} "Limit":10,
           "KeyConditionExpression":"#k = :v", "ExpressionAttributeNames":{"#k":"{{(usesIndex ? "group" : "pk")}}"},
-          "ExpressionAttributeValues":{":v":{"S":"{{(usesIndex ? $"g{item % 1000}" : $"k{item / ItemsPerKey}")}}"} } }
+          "ExpressionAttributeValues":{":v":{"S":"{{(usesIndex ? GroupOf(item) : $"k{item / ItemsPerKey}")}}"} } }
         """);
 
     public override HttpRequestMessage Get(Uri node, int item) =>
@@ -132,6 +139,10 @@ internal sealed class TableWorkload(bool hasStream) : HttpWorkload
         return Call(node, "BatchWriteItem", $$"""{"RequestItems":{"{{Name}}":[{{puts}}]} }""");
     }
 
+    private string GroupOf(int item) => HasDistinctIndexKeys
+        ? Convert.ToHexStringLower(SHA256.HashData(BitConverter.GetBytes(item)), 0, 16)
+        : $"g{item % 1000}";
+
     private string KeyOf(int item) => $$""" "pk":{"S":"k{{item / ItemsPerKey}}"}"""
         + (IsSorted ? $$""","sk":{"N":"{{item % ItemsPerKey}}"}""" : "");
 
@@ -139,7 +150,7 @@ internal sealed class TableWorkload(bool hasStream) : HttpWorkload
     {
         var sent = hasStream ? $$""" "sent":{"N":"{{Stopwatch.GetTimestamp()}}"},""" : "";
         var expires = DateTimeOffset.UtcNow.AddDays(1).ToUnixTimeSeconds();
-        var indexed = HasFeatures ? $$""" "group":{"S":"g{{item % 1000}}"},"expires":{"N":"{{expires}}"},""" : "";
+        var indexed = HasFeatures ? $$""" "group":{"S":"{{GroupOf(item)}}"},"expires":{"N":"{{expires}}"},""" : "";
         return $$""" "Item":{ {{KeyOf(item)}},{{sent}}{{indexed}}"payload":{"S":"{{Value()}}"} }""";
     }
 }

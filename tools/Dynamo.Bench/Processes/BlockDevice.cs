@@ -39,8 +39,11 @@ internal sealed class BlockDevice
     public long SyncAndCount()
     {
         Sync();
-        return ParseBytesWritten(File.ReadAllText(_statFile));
+        return Count();
     }
+
+    /// <summary>Returns the bytes written to the device since boot.</summary>
+    public long Count() => ParseBytesWritten(File.ReadAllText(_statFile));
 
     [DllImport("libc", EntryPoint = "statx")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]

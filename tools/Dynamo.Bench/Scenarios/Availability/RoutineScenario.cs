@@ -11,11 +11,16 @@ internal sealed class RoutineScenario(BenchEnvironment env, NodeFleet fleet, Htt
 {
     private const int DefaultItems = 300_000;
     private const string Prefix = "routine ", Loading = "load", IdleIndex = "idle-index", Seconds = "seconds";
+    private const string BackupBesideIndex = "backup-index", RestoreBesideIndex = "restore-index";
+    private const string Written = "written_gb";
     private const string Source = $"'TableName':'{TableWorkload.Table}'", Restored = "'TableName':'restored'";
 
     /// <summary>The operations in their order. A delete needs restore, and offsite-restore needs offsite.</summary>
     public static readonly IReadOnlyList<string> Operations =
-        ["backup", "restore", "delete", "export", "repair", "offsite", "offsite-restore", "index", IdleIndex];
+    [
+        "backup", "restore", "delete", "export", "repair", "offsite", "offsite-restore", "index", BackupBesideIndex,
+        RestoreBesideIndex, IdleIndex,
+    ];
 
     public static readonly Scenario Scenario =
         new("routine", "backups, restores, exports, repairs and backfills beside 500 requests a second", Round)
@@ -23,9 +28,16 @@ internal sealed class RoutineScenario(BenchEnvironment env, NodeFleet fleet, Htt
             Schedule = new(Rounds: 1, Turns: 1, Seconds: 1, WarmUp: 10),
         };
 
+    private static readonly TableWorkload Table =
+        new(hasStream: true) { HasFeatures = true, HasDistinctIndexKeys = true };
+
+    private readonly BlockDevice? _disk = BlockDevice.Of(env.Data);
+    private Task _backfill = Task.CompletedTask;
+
     private int Items => env.Keys ?? DefaultItems;
 
-    public static IEnumerable<Limit> Limits => Operations.Select(static it => new Limit(Prefix + it, Sample.P999, 300));
+    public static IEnumerable<Limit> Limits =>
+        Operations.Select(static it => new Limit(Prefix + it, Sample.P999, it is "backup" or "restore" ? 150 : 300));
 
     public static IEnumerable<Comparison> Comparisons =>
         Operations.Select(static it => new Comparison(Prefix + it, Comparison.Beside + Prefix + it, Seconds));
@@ -34,10 +46,12 @@ internal sealed class RoutineScenario(BenchEnvironment env, NodeFleet fleet, Htt
     public static IEnumerable<string> Describe(BenchReport report)
     {
         var names = report.Summary.Keys.Where(static name => name.Contains(Prefix, StringComparison.Ordinal)).ToList();
-        if (names.Count > 0) yield return $"\n{"Operation",-28}{"Time (s)",10}{"p99.9 (ms)",12}{"Failed",8}";
+        if (names.Count > 0)
+            yield return $"\n{"Operation",-28}{"Time (s)",10}{"Written (GB)",14}{"p99.9 (ms)",12}{"Failed",8}";
         foreach (var name in names)
         {
             yield return FormattableString.Invariant($"{name,-28}{report.MedianOf(name, Seconds),10:0}")
+                + FormattableString.Invariant($"{report.MedianOf(name, Written),14:0.0}")
                 + FormattableString.Invariant($"{report.MedianOf(name, Sample.P999),12:0}")
                 + FormattableString.Invariant($"{report.Summary[name].GetValueOrDefault("failed").Max,8:0}");
         }
@@ -51,13 +65,14 @@ internal sealed class RoutineScenario(BenchEnvironment env, NodeFleet fleet, Htt
             env with { ServesDynamoDb = true, NodeSettings = settings }, env.Nodes, env.Engine, cancel);
         Directory.CreateDirectory(OffsiteOf(env));
         using var calls = new HttpCalls(fleet.TableNodes, cancel);
-        var (steps, table) = (new RoutineScenario(env, fleet, calls, cancel), TableWorkload.Full);
-        await table.Create(calls);
-        yield return new Sample(Prefix + Loading, await steps.Time(() => table.Fill(calls, steps.Items)));
-        await using var load = new BalancedLoad(table, fleet.TableNodes, steps.Items).Begin(env.Nodes);
+        var steps = new RoutineScenario(env, fleet, calls, cancel);
+        await Table.Create(calls);
+        yield return new Sample(Prefix + Loading, await steps.Time(() => Table.Fill(calls, steps.Items)));
+        await using var load = new BalancedLoad(Table, fleet.TableNodes, steps.Items).Begin(env.Nodes);
         await Task.Delay(TimeSpan.FromSeconds(env.WarmUp), cancel);
         foreach (var name in Operations.Intersect(env.Operations).Except([IdleIndex]))
         {
+            if (name is "backup" or BackupBesideIndex) await steps.FillRedoLogs();
             (string, double)[] figures = [];
             var record = await load.Record(async () => figures = await steps.Time(() => steps.Run(name)), cancel);
             await record.Save(env.Logs, name, cancel);
@@ -74,10 +89,19 @@ internal sealed class RoutineScenario(BenchEnvironment env, NodeFleet fleet, Htt
 
     private static string OffsiteOf(BenchEnvironment env) => Path.Combine(env.Data, "offsite");
 
+    // After minutes of this load, a redo log has scattered rows, which take far longer to flush than adjacent ones.
+    private async Task FillRedoLogs()
+    {
+        await Table.Write(calls, Enumerable.Range(0, Items).Shuffle().Take(Items / 10));
+        await Task.Delay(TimeSpan.FromSeconds(env.WarmUp), cancel);
+    }
+
     private Task Run(string operation) => operation switch
     {
         "backup" => Tool("backup", "--all", "--to", Path.Combine(env.Data, operation)),
-        "restore" => Restore(),
+        "restore" => Restore("restored"),
+        BackupBesideIndex => BesideBackfill(operation, () => Run("backup")),
+        RestoreBesideIndex => BesideBackfill(operation, () => Restore(operation)),
         "delete" => Delete(),
         "export" => Tool("export", "--table", TableWorkload.Table, "--to", Path.Combine(env.Data, operation)),
         "repair" => Tool("repair"),
@@ -94,15 +118,30 @@ internal sealed class RoutineScenario(BenchEnvironment env, NodeFleet fleet, Htt
         "offsite" => Tool("offsite", "stop"),
         "offsite-restore" => calls.CheckCount("'TableName':'archived'", Items),
         "index" or IdleIndex => calls.CheckCount($"{Source},'IndexName':'{operation}'", Items),
+        BackupBesideIndex or RestoreBesideIndex => FinishBackfill(operation),
         _ => Task.CompletedTask,
     };
 
-    private async Task Restore()
+    // The measurement ends with the operation, so that the rest of the backfill does not dilute it.
+    private Task BesideBackfill(string index, Func<Task> operation)
+    {
+        _backfill = AddIndex(index);
+        return operation();
+    }
+
+    private async Task FinishBackfill(string index)
+    {
+        await _backfill;
+        await calls.CheckCount($"{Source},'IndexName':'{index}'", Items);
+        if (index == RestoreBesideIndex) await calls.CheckCount($"'TableName':'{index}'", Items);
+    }
+
+    private async Task Restore(string target)
     {
         await calls.Call(
             "RestoreTableToPointInTime",
-            $"'SourceTableName':'{TableWorkload.Table}','TargetTableName':'restored','UseLatestRestorableTime':true");
-        await calls.UntilActive("restored");
+            $"'SourceTableName':'{TableWorkload.Table}','TargetTableName':'{target}','UseLatestRestorableTime':true");
+        await calls.UntilActive(target);
     }
 
     // It ends with the purge, which leaves a tombstone for each item until that is reaped.
@@ -143,8 +182,10 @@ internal sealed class RoutineScenario(BenchEnvironment env, NodeFleet fleet, Htt
 
     private async Task<(string, double)[]> Time(Func<Task> work)
     {
-        var (clock, cpu) = (Stopwatch.StartNew(), fleet.Processor);
+        var (written, clock, cpu) = (_disk?.Count(), Stopwatch.StartNew(), fleet.Processor);
         await work();
-        return [(Seconds, clock.Elapsed.TotalSeconds), ("cpu_seconds", (fleet.Processor - cpu).TotalSeconds)];
+        (string, double)[] figures =
+            [(Seconds, clock.Elapsed.TotalSeconds), ("cpu_seconds", (fleet.Processor - cpu).TotalSeconds)];
+        return _disk?.Count() - written is { } bytes ? [.. figures, (Written, bytes / 1e9)] : figures;
     }
 }
