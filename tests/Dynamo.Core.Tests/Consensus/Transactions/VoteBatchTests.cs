@@ -63,6 +63,70 @@ public sealed class VoteBatchTests
         Assert.Equal("2 2 2", c.ReadTogether(KeyOf("k0"), KeyOf("k1"), KeyOf("k2")));
     }
 
+    [Fact]
+    public void The_intents_of_an_early_response_are_applied_in_the_next_batch()
+    {
+        var c = new ConsistentCluster(configure: SlowTimers);
+        c.Expect<Committed>(PutAll(4, "1"));
+        c.Expect<Committed>(PutAll(2, "2") with { RespondsAtDecision = true });
+        Assert.NotNull(c.RowAt(c.Node(1), KeyOf("k0")).Record.Intent);
+
+        var sent = SentFor(c, Commit(Put(KeyOf("k2"), "3"), Put(KeyOf("k3"), "3")), node: 1);
+
+        Assert.Contains(sent, static message => message is VoteRequests { Requests.Length: 4 });
+        Assert.Null(c.RowAt(c.Node(1), KeyOf("k0")).Record.Intent);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void A_read_after_an_early_response_returns_the_new_value_without_waiting_for_the_batch(int node)
+    {
+        var c = new ConsistentCluster(configure: SlowTimers);
+        c.Expect<Committed>(PutAll(2, "1"));
+        c.Expect<Committed>(PutAll(2, "2") with { RespondsAtDecision = true });
+        var start = c.Cluster.Now;
+
+        Assert.Equal("2", c.Read(c.Node(node), KeyOf("k0")));
+
+        Assert.True(c.Cluster.Now - start < TimeSpan.FromMilliseconds(50));
+        c.Run(0.2);
+        Assert.DoesNotContain(c.Rows(), static row => row.Record.Intent is not null);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_insert_uses_the_prepare_of_its_read_unless_another_write_has_intervened(bool isOvertaken)
+    {
+        var c = new ConsistentCluster();
+        c.Expect<NotFound>(new GetRequest(A, GetOptions.None) { PrecedesInsert = true });
+        c.Run(0.02);
+        if (isOvertaken) c.Put(c.Node(0), "other", A);
+        Outcome? outcome = null;
+
+        var sent = c.Capture(() => outcome = c.Cluster.Execute(c.Node(1), Write("own", WriteCondition.Absent, key: A)));
+
+        Assert.Equal(!isOvertaken, outcome is Stored);
+        Assert.Equal(isOvertaken ? "other" : "own", c.Read(c.Node(2), A));
+        if (!isOvertaken) Assert.DoesNotContain(sent, static message => message is PaxosPrepare);
+    }
+
+    [Fact]
+    public void A_prepare_whose_insert_never_follows_leaves_no_row()
+    {
+        var c = new ConsistentCluster();
+
+        c.Expect<NotFound>(new GetRequest(A, GetOptions.None) { PrecedesInsert = true });
+
+        c.RunUntil(() => c.RowAt(c.Node(0), A).Exists);
+        c.RunUntil(() => c.Rows().Count == 0);
+    }
+
+    // A batch then waits for 100 ms.
+    private static NodeSettings SlowTimers(NodeSettings settings) =>
+        settings with { ReplicaTimeout = TimeSpan.FromSeconds(10), RequestTimeout = TimeSpan.FromSeconds(30) };
+
     private static CommitRequest PutAll(int keys, string text) =>
         Commit([.. Enumerable.Range(0, keys).Select(i => Put(KeyOf($"k{i}"), text))]);
 
