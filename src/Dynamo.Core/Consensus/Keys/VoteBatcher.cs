@@ -18,7 +18,7 @@ internal sealed class VoteBatcher(ConsensusNode node) : ConsensusTask(node)
     private const int MaxBytes = 128 << 10;
 
     private readonly SortedDictionary<NodeId, ImmutableArray<Message>.Builder> _requests = [];
-    private readonly HashSet<Key> _keys = [];
+    private readonly SortedSet<Key> _keys = [];
     private long _bytes;
     private bool _isDue;
 
