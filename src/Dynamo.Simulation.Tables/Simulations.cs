@@ -34,6 +34,7 @@ internal static class Simulations
     [
         .. PlantedBug.All, .. TableMutant.All, .. StaleReadMutants.All, .. SwapMutants.All, .. RegionHooks.Bugs,
         .. OffsiteMutant.Bugs, .. VectorMutants.All, .. HealthMutants.OfVoters(Tables), FailingJobDrill.Bug,
+        .. EraMutants.All,
     ];
 
     public static IReadOnlyList<PaperExperiment> Experiments { get; } =

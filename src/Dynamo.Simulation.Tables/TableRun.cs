@@ -8,13 +8,15 @@ internal sealed class TableRun
     private readonly RunJournal _journal = new();
     private readonly TableOperator[] _operators;
     private readonly ItemClients _clients;
+    private readonly LateWrites _lateWrites;
 
     private TableRun(TableCluster cluster)
     {
         _cluster = cluster;
         _faults = new ConsistentCluster(Simulator);
         _clients = new ItemClients(cluster, _journal);
-        _operators = [new(cluster, _journal, "orders"), new(cluster, _journal, "carts")];
+        _lateWrites = new LateWrites(cluster, _journal, _clients);
+        _operators = [new(cluster, _journal, _lateWrites, "orders"), new(cluster, _journal, _lateWrites, "carts")];
     }
 
     private Simulator Simulator => _cluster.Simulator;
@@ -29,8 +31,12 @@ internal sealed class TableRun
         var limits = random.Chance(0.5) ? new DynamoDb.JobLimits(1 + random.Below(6), random.Below(8)) : new();
         limits = limits with { MinSwapItems = 2 };
         if (random.Chance(0.5)) limits = limits with { FenceAfter = TimeSpan.Zero };
-        return SimulatedRuntime.OnOwnThread(
-            () => new TableRun(new TableCluster(environment, mutant, output) { Limits = limits }).Run());
+
+        // The previous release's indexes depend on routine passes.
+        var hasRoutinePasses = environment.FinalizesWithin is not null || random.Chance(0.25);
+        return SimulatedRuntime.OnOwnThread(() => new TableRun(
+            new TableCluster(environment, mutant, output) { Limits = limits, HasRoutinePasses = hasRoutinePasses })
+            .Run());
     }
 
     private SimulationReport Run() => _journal.Run(RunPhases, _cluster) with
@@ -59,6 +65,7 @@ internal sealed class TableRun
         var environment = Simulator.Environment;
         var operations = environment.Operations - (environment.Operations / 3);
         var duration = (long)environment.Think.TotalMicroseconds * operations / environment.Clients;
+        _lateWrites.Start(within: duration / 2);
         StartLoad(operations, duration);
         Simulator.Run(duration);
         return _faults.HealAndSettle();
@@ -66,7 +73,7 @@ internal sealed class TableRun
 
     private string? CreateTables()
     {
-        var creation = Task.WhenAll(_operators.Select(static tables => tables.Create()));
+        var creation = Task.WhenAll(_operators.Select(static tables => tables.Create()).Append(_lateWrites.Create()));
         _cluster.Watch(creation);
         return Simulator.Run(LivenessLimit, () => creation.IsCompleted) ? null : "The tables cannot be created.";
     }
@@ -83,6 +90,7 @@ internal sealed class TableRun
     private string? Finish()
     {
         foreach (var tables in _operators) tables.Finish(_clients);
+        _lateWrites.Finish();
         return _cluster.AwaitTasks();
     }
 }

@@ -12,6 +12,7 @@ public class TableProfileTests
         [
             "one node down", "two nodes down", "two nodes down for minutes", "slow disks", "several nodes joining",
             "several nodes leaving", "a call while another group has no majority", "a transaction of 100 items",
+            "a write that is held during a backfill",
             "a query of a backfilled index", "a recreated table", "a stream record", "a stream record of an expiry",
             "a restored backup", "a restore of a deleted table", "a restore of the latest state",
             "a restore to a time", "a restore to a time in an outage", "a forced removal", "a restored cluster",

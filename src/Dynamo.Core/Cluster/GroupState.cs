@@ -12,7 +12,7 @@ namespace Dynamo.Core.Contracts;
 internal sealed record GroupState(
     ulong VoterId, GroupReport Report, Ballot Floor = default, ConfigurationAcceptor Next = default)
 {
-    private const byte FormatVersion = 1, FormatWithAge = 2;
+    private const byte FormatVersion = 1, FormatWithAge = 2, FormatWithEra = 3;
 
     // Before the fault can be stored, a floor marks unmerged rows. A retired node has no other use for one.
     private static readonly Ballot UnmergedMark = Ballot.Of(epoch: 0, round: 1, voter: 0);
@@ -26,6 +26,9 @@ internal sealed record GroupState(
 
     /// <summary>The highest number of a removal to which the voter has consented in this epoch.</summary>
     public Ballot Consent { get; init; }
+
+    /// <summary>The latest of the epoch's <see cref="Eras"/> that the voter has begun, or none for the first.</summary>
+    public Ballot Era { get; init; }
 
     /// <inheritdoc cref="RowAge"/>
     /// <remarks>It omits what the role implies; see <see cref="CompleteThrough"/>.</remarks>
@@ -86,11 +89,12 @@ internal sealed record GroupState(
     {
         var from = new WireReader(bytes);
         var format = from.Byte();
-        if (format is not (FormatVersion or FormatWithAge)) return null;
+        if (format is not (FormatVersion or FormatWithAge or FormatWithEra)) return null;
         var state = new GroupState(
             from.Fixed64(), GroupReport.Read(ref from), from.Ballot(),
             ConfigurationAcceptor.Read(ref from));
-        if (format == FormatWithAge) state = state with { Consent = from.Ballot(), Age = RowAge.Read(ref from) };
+        if (format >= FormatWithAge) state = state with { Consent = from.Ballot(), Age = RowAge.Read(ref from) };
+        if (format == FormatWithEra) state = state with { Era = from.Ballot() };
         from.End();
         return from.Failed ? null : state;
     }
@@ -98,18 +102,19 @@ internal sealed record GroupState(
     public byte[] Encode()
     {
         var to = new WireWriter();
-        var hasAge = !Consent.IsNone || Age != default;
-        to.Byte(hasAge ? FormatWithAge : FormatVersion);
+        var format = !Era.IsNone ? FormatWithEra : !Consent.IsNone || Age != default ? FormatWithAge : FormatVersion;
+        to.Byte(format);
         to.Fixed64(VoterId);
         Report.Write(to);
         to.Ballot(Floor);
         Next.Write(to);
-        if (hasAge)
+        if (format >= FormatWithAge)
         {
             to.Ballot(Consent);
             Age.Write(to);
         }
 
+        if (format == FormatWithEra) to.Ballot(Era);
         return to.ToArray();
     }
 

@@ -201,6 +201,9 @@ internal sealed class ConsensusMachine : INodeMachine
             case BulkVote vote when GroupForVote(from, vote.Id, vote.First) is { } group:
                 BulkAcceptor.OnVote(_node, group, from, vote);
                 break;
+            case EraVote vote when GroupForVote(from, vote.Id, vote.Scope) is { } group:
+                group.Acceptor.OnEraVote(from, vote);
+                break;
             case BallotRequest request when GroupForVote(from, request.Id, request.Key) is { } group:
                 group.Proposer.OnBallotRequest(from, request);
                 break;
@@ -340,10 +343,17 @@ internal sealed class ConsensusMachine : INodeMachine
         // A rejection uses up the ticket too, because the coordinator then sends the write elsewhere.
         if (call.Operation.IsWrite && !_tickets.TryUse(from, call.Ticket)) return;
 
-        var pending = new PendingOperation(from, call, _node.Now + call.Remaining);
+        var pending = new PendingOperation(from, call, _node.Now + call.Remaining) { LastEra = LastEraOf(call) };
         if (_node.IsStoreCold) StartAfterPrefetch(from, call, pending);
         else StartOperation(from, call, pending);
     }
+
+    // A write that names an era proves the protocol level to a voter that has yet to learn it.
+    private Ballot LastEraOf(ConsistentCall call) =>
+        call.Operation.ItemFor(call.Key) is null ? default
+        : !call.Operation.Era.IsNone ? call.Operation.Era
+        : _node.View?.WireLevel >= Eras.Level ? Eras.First
+        : default;
 
     private void StartAfterPrefetch(NodeId from, ConsistentCall call, PendingOperation pending)
     {

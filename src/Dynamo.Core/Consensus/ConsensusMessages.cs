@@ -72,7 +72,7 @@ internal sealed record ConsistentReply(RequestId Id, ulong Sequence, CallStatus 
     {
         var (id, sequence, code) = (from.Id(), from.Number(), from.Byte());
         var status = (CallStatus)(code & ~(Redirect | Stamped));
-        if (status > CallStatus.Backlogged) from.Fail($"A response has the unknown status {code}.");
+        if (status > CallStatus.EraEnded) from.Fail($"A response has the unknown status {code}.");
         return new(id, sequence, status, from.Fixed64(), RecordCodec.ReadRecord(ref from))
         {
             Voters = (code & Redirect) == 0 ? [] : from.Nodes(),
@@ -137,6 +137,9 @@ internal enum CallStatus
 
     /// <summary>The key has too many pending changes for another captured write. Nothing was changed.</summary>
     Backlogged,
+
+    /// <summary>The item's last era has ended, and the record's version is a later one. Nothing was changed.</summary>
+    EraEnded,
 }
 
 /// <summary>A voter's notice to its own node of the <see cref="BackgroundPace"/> that its votes allow.</summary>

@@ -10,14 +10,20 @@ internal sealed record ConsistentOperation(
     OperationKind Kind, WriteCondition Condition = WriteCondition.None, long Version = 0, Value? Value = null,
     TimeSpan? Ttl = null)
 {
-    // Added to the kind if a capture follows it.
-    private const byte Captured = 0x40;
+    // Added to the kind if a capture or an era follows it.
+    private const byte Captured = 0x40, WithEra = 0x80;
 
     public static readonly ConsistentOperation Read = new(OperationKind.Read);
 
     public static readonly ConsistentOperation ReadIfAgreed = new(OperationKind.ReadIfAgreed);
 
     public static readonly ConsistentOperation ReadVersion = new(OperationKind.ReadVersion);
+
+    public static readonly ConsistentOperation NextEra = new(OperationKind.NextEra);
+
+    /// <summary>The last era of an item's write or lock, or the era that a conclusive range read begins.</summary>
+    /// <remarks>It is none for <see cref="Eras.First"/>, which therefore needs no protocol level.</remarks>
+    public Ballot Era { get; init; }
 
     /// <summary>The intent to place, apply or discard.</summary>
     public Intent? Intent { get; init; }
@@ -61,6 +67,19 @@ internal sealed record ConsistentOperation(
     public static ConsistentOperation Resolve(Intent intent, bool isCommitted) =>
         new(isCommitted ? OperationKind.Apply : OperationKind.Discard) { Intent = new Intent(intent.Id, intent.Attempt) };
 
+    /// <summary>Returns the item with index terms that the operation would store in a key, or null.</summary>
+    public Value? ItemFor(Key key) =>
+        (Kind == OperationKind.Lock ? Intent!.Next?.Value : IsWrite ? Value : null)
+        is { ContentType: IndexedValue.ContentType } item && TableType.Contains(key.Bucket) ? item : null;
+
+    /// <summary>Returns the operation with another <see cref="ItemFor">item</see>, and its last era.</summary>
+    public ConsistentOperation WithItem(Value item, Ballot lastEra) => this with
+    {
+        Value = IsWrite ? item : Value,
+        Intent = IsWrite ? Intent : Intent! with { Next = Intent.Next! with { Value = item } },
+        Era = lastEra > Eras.First ? lastEra : default,
+    };
+
     /// <summary>Returns whether the condition holds for the current value, which is null if there is none.</summary>
     /// <param name="current">The value.</param>
     /// <param name="record">The key's record, whose tombstone a context can name too.</param>
@@ -75,15 +94,17 @@ internal sealed record ConsistentOperation(
     public static ConsistentOperation Decode(ref WireReader from)
     {
         var code = from.Byte();
-        var (kind, isCaptured) = ((OperationKind)(code & ~Captured), (code & Captured) != 0);
+        var (kind, isCaptured) = ((OperationKind)(code & ~(Captured | WithEra)), (code & Captured) != 0);
         if (isCaptured ? kind is not (OperationKind.Write or OperationKind.Clear)
-            : kind is > OperationKind.Range and not OperationKind.Bulk)
+            : kind is > OperationKind.Range and not (OperationKind.Bulk or OperationKind.NextEra))
             from.Fail($"An operation has the unknown kind {code}.");
         var capture = isCaptured ? RecordCodec.ReadCapture(ref from) : null;
+        var era = (code & WithEra) == 0 ? default : from.Ballot();
         var operation = new ConsistentOperation(
             kind, from.Enum(WriteCondition.Unchanged), from.Signed(), from.OptionalValue(), from.OptionalSpan())
         {
             Capture = capture,
+            Era = era,
         };
         if (kind == OperationKind.Bulk) return operation with { Page = RangeRows.Read(ref from) };
         if (kind == OperationKind.Range)
@@ -95,8 +116,9 @@ internal sealed record ConsistentOperation(
 
     public void Encode(WireWriter to)
     {
-        to.Byte((byte)((byte)Kind | (Capture is null ? 0 : Captured)));
+        to.Byte((byte)((byte)Kind | (Capture is null ? 0 : Captured) | (Era.IsNone ? 0 : WithEra)));
         if (Capture is not null) RecordCodec.Write(to, Capture);
+        if (!Era.IsNone) to.Ballot(Era);
         to.Byte((byte)Condition);
         to.Signed(Version);
         to.OptionalValue(Value);
@@ -149,6 +171,9 @@ internal enum OperationKind
     /// With <see cref="WriteCondition.Unchanged"/> it is a bulk swap, and each row names the version to replace.
     /// </summary>
     Bulk = 32,
+
+    /// <summary>Returns, as a version, an era above all those that any coordinator has learned.</summary>
+    NextEra,
 }
 
 /// <summary>The identity of one attempt to forward a write, which a voter executes or rejects at most once.</summary>

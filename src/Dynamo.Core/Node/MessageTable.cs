@@ -100,10 +100,17 @@ internal static class MessageTable
         Wire(82, ClientsActive.Read, To.Telemetry),
 
         // Consistent buckets.
-        Wire(100, ConsistentCall.Read, To.Consensus, Request),
+        Wire(100, ConsistentCall.Read, static m => new(To.Consensus, Request)
+        {
+            Level = m.Operation is { Era.IsNone: false } or { Kind: OperationKind.NextEra }
+                ? Eras.Level
+                : FormatLevel.Floor,
+        }),
         Wire(101, ConsistentReply.Read, static m => new(To.Coordinator, Request)
         {
-            Level = m.Absence == AbsenceStamp.None ? FormatLevel.Floor : AbsenceStamp.Level,
+            Level = m.Status == CallStatus.EraEnded ? Eras.Level
+                : m.Absence == AbsenceStamp.None ? FormatLevel.Floor
+                : AbsenceStamp.Level,
         }),
         Wire(102, PaxosPrepare.Read, To.Consensus, Request | VoterWrite),
         Wire(103, PaxosAccept.Read, To.Consensus, Request | VoterWrite),
@@ -177,6 +184,7 @@ internal static class MessageTable
         Wire(230, CopyGet.Read, static m => new(To.Replica, None, m.Partition)),
         Wire(231, CopyGetReply.Read, To.Sync),
         Wire(235, BulkVote.Read, To.Consensus),
+        Wire(236, EraVote.Read, static _ => new(To.Consensus) { Level = Eras.Level }),
         Wire(240, PublishChanges.Read, To.Coordinator, Request),
         Wire(241, ClearChanges.Read, To.Consensus, Request),
         Wire(242, ClearChangesReply.Read, To.Coordinator, Request),

@@ -121,6 +121,9 @@ public sealed record Stored(ReadOnlyMemory<byte> Context, ImmutableArray<Sibling
 /// <param name="KeyExists">Whether the key had a value when the condition was checked.</param>
 public sealed record ConditionFailed(bool KeyExists) : Outcome
 {
+    /// <summary>The coordinator's eras if an item's <see cref="Value.LastEra"/> has ended. Never serialized.</summary>
+    internal KnownEras? Eras { get; init; }
+
     public override string Sentence => KeyExists
         ? "Nothing was written: the key has a value that the condition does not allow."
         : "Nothing was written: the condition requires a value, and the key has none.";

@@ -20,6 +20,13 @@ internal sealed record ScanRequest(string Bucket, ScanCursor From, PartitionId L
     /// <remarks>A copy of the bucket could otherwise have half of one, which the log cannot undo.</remarks>
     public bool AbortsUncaptured { get; init; }
 
+    /// <summary>The eras that a conclusive scan has begun so far, by partition; null for an ordinary scan.</summary>
+    /// <remarks>
+    /// After a conclusive scan, no write of an item takes effect whose <see cref="Value.LastEra"/> was known before the
+    /// first page was requested. It needs <see cref="Contracts.Eras.Level"/>, and is not serialized.
+    /// </remarks>
+    public ImmutableSortedDictionary<int, Ballot>? Eras { get; init; }
+
     /// <inheritdoc cref="RangeReadRequest.OmitsContexts"/>
     public bool OmitsContexts { get; init; }
 
@@ -47,6 +54,9 @@ internal readonly record struct ScanCursor(PartitionId Partition, ReadOnlyMemory
 /// <param name="Next">The start of the next page, or null at the end of the last partition.</param>
 internal sealed record ScanPage(ImmutableArray<KeyedValue> Items, ScanCursor? Next) : Outcome
 {
+    /// <summary>The <see cref="ScanRequest.Eras"/> for the next page. They are not serialized.</summary>
+    public ImmutableSortedDictionary<int, Ballot>? Eras { get; init; }
+
     public override bool IsSuccess => true;
 
     public override string Sentence => $"{Items.Length} items.";

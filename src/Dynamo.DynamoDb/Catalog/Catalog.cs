@@ -111,7 +111,13 @@ internal sealed partial class Catalog
     public async Task<bool> TryCreate(TableDefinition table)
     {
         table = VectorDefinition.WithNumberTerms(table);
-        table = table with { IndexedIn = await Losses.TryGetGeneration().ConfigureAwait(false) };
+        table = table with
+        {
+            IndexedIn = await Losses.TryGetGeneration().ConfigureAwait(false),
+
+            // Every write knows the indexes with which its table was created.
+            ConclusiveAfter = _node.View()?.FormatLevel >= Eras.Level ? table.LastIndexId : null,
+        };
         while (!await TryWrite(TableType.CatalogKey(table.Name), null, TableCodec.Encode(table)).ConfigureAwait(false))
         {
             // Each repetition follows the deletion of another table with this name.

@@ -82,6 +82,7 @@ internal static class TableCodec
         json.WriteBoolean("deletion_protection", table.IsDeletionProtected);
         json.WriteNumber("schema_version", table.SchemaVersion);
         json.WriteNumber("last_index_id", table.LastIndexId);
+        if (table.ConclusiveAfter is { } conclusiveAfter) json.WriteNumber("conclusive_after", conclusiveAfter);
         WriteOptional(json, "indexed_in", table.IndexedIn);
         Write(json, "keys", table.Keys);
         json.WriteObjects("indexes", table.Indexes, index => Write(json, index));
@@ -132,6 +133,7 @@ internal static class TableCodec
             IsDeletionProtected = json.GetProperty("deletion_protection").GetBoolean(),
             SchemaVersion = json.GetProperty("schema_version").GetInt32(),
             LastIndexId = json.GetProperty("last_index_id").GetInt32(),
+            ConclusiveAfter = json.TryGetProperty("conclusive_after", out var after) ? after.GetInt32() : null,
             IndexedIn = ReadOptional<long?>(json, "indexed_in"),
             Indexes = [.. json.GetProperty("indexes").EnumerateArray().Select(ReadIndex)],
             TimeToLive = json.TryGetProperty("ttl_index_id", out var id)

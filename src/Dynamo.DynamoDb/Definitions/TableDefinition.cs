@@ -50,6 +50,10 @@ internal sealed partial record TableDefinition(string Name, string Id, KeyAttrib
     /// <summary>The highest id that an index or a TTL setting of this table has ever had.</summary>
     public int LastIndexId { get; init; }
 
+    /// <summary>The <see cref="LastIndexId"/> above which each backfill ends the writes in flight.</summary>
+    /// <remarks>It is null until <see cref="Eras.Level"/> is active, and in a copy.</remarks>
+    public int? ConclusiveAfter { get; init; }
+
     /// <summary>The generation for which the states of the indexes hold; see <see cref="AcceptedLosses"/>.</summary>
     /// <remarks>It is null if unknown: releases before 0.8.0 drop it, and a copy does not set it.</remarks>
     public long? IndexedIn { get; init; }

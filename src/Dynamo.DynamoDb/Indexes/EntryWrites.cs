@@ -1,18 +1,26 @@
 namespace Dynamo.DynamoDb;
 
 /// <summary>The entries that one compare-and-set or transaction needs beforehand, and those that it replaces.</summary>
-/// <remarks>Every write of an item passes through it. So it also wakes replication and routine passes.</remarks>
+/// <remarks>
+/// Every write of an item passes through it. So it also wakes replication and routine passes, and limits a call's
+/// writes to the <see cref="Eras"/> that their terms suit.
+/// </remarks>
 internal sealed class EntryWrites(TableStore store)
 {
     private List<(TableDefinition Table, IndexEntry Entry)>? _added;
     private List<(IndexEntry Entry, byte[]? NewTerm)>? _replaced;
 
+    // The definitions of the items that have a last era.
+    private TableDefinition? _table;
+    private List<TableDefinition>? _otherTables;
+
     /// <summary>Replaces an item and its entries in the background. Returns false if the item has changed.</summary>
+    /// <remarks>A value with new attributes needs a <see cref="Value.LastEra"/>, and fails after that era.</remarks>
     public static async Task<bool> Replace(
         TableStore store, TableDefinition table, Key key, ItemRow old, Value? value, Capture? capture = null)
     {
-        var entries = new EntryWrites(store);
-        value = entries.Add(table, key, old, value);
+        var (entries, lastEra) = (new EntryWrites(store), value?.LastEra ?? 0);
+        value = entries.AddEntries(table, key, old, value)?.WithLastEra(lastEra);
         await entries.Put(call: null).ConfigureAwait(false);
         var stored = await store.CompareAndSet(key, old.Context, value, capture: capture).ConfigureAwait(false);
         await entries.CleanUp(isApplied: stored is not null).ConfigureAwait(false);
@@ -25,19 +33,59 @@ internal sealed class EntryWrites(TableStore store)
     {
         var entries = new EntryWrites(store);
         var swap = new BulkSwapRequest([.. items.Select(item =>
-            (item.Key, item.Old.Version, entries.Add(table, item.Key, item.Old, item.Value)))]);
+            (item.Key, item.Old.Version, entries.AddEntries(table, item.Key, item.Old, item.Value)))]);
         await entries.Put(call: null).ConfigureAwait(false);
         var outcome = await store.Execute(swap).ConfigureAwait(false);
         await entries.CleanUp(isApplied: outcome is Stored).ConfigureAwait(false);
         return outcome;
     }
 
-    /// <summary>Notes the change of an item, and returns its new value with the receipts.</summary>
+    /// <summary>Notes the change of an item, and returns its new value with the receipts and its era.</summary>
     /// <param name="table">The definition.</param>
     /// <param name="key">The item's key.</param>
     /// <param name="old">The version that the write must replace. It may be null only without builds.</param>
     /// <param name="value">The new value with its terms, or null for a delete.</param>
     public Value? Add(TableDefinition table, Key key, ItemRow? old, Value? value)
+    {
+        if (AddEntries(table, key, old, value) is not { } item) return null;
+        _table ??= table;
+        if (!ReferenceEquals(_table, table)
+            && _otherTables?.Contains(table, ReferenceEqualityComparer.Instance) != true)
+            (_otherTables ??= []).Add(table);
+        return item.WithLastEra(store.EraOf(key));
+    }
+
+    /// <summary>Stores the new entries, for a client's call or, if that is null, in the background.</summary>
+    /// <exception cref="ApiException">
+    /// An entry may be missing, or a definition <see cref="ApiException.IsOutdated"/>. The items must not be written.
+    /// </exception>
+    public async ValueTask Put(ApiCall? call)
+    {
+        // A definition that is valid after an era was read has the indexes of every backfill up to that era.
+        if (_table is not null) CheckCurrent(_table, await call!.Catalog.TryGet(_table.Name).ConfigureAwait(false));
+        for (var i = 0; i < _otherTables?.Count; i++)
+            CheckCurrent(_otherTables[i], await call!.Catalog.TryGet(_otherTables[i].Name).ConfigureAwait(false));
+        if (_added is [var only]) await Put(only.Entry, call).ConfigureAwait(false);
+        else if (_added is not null) await PutAll(call).ConfigureAwait(false);
+    }
+
+    /// <summary>Deletes the entries that a write with a known outcome has left stale. It throws nothing.</summary>
+    /// <remarks>The winner of a conflict may have the same term and base, so a loser's entries are checked.</remarks>
+    public async Task CleanUp(bool isApplied)
+    {
+        var work = isApplied && _replaced is not null ? TableStore.ForEach(_replaced, Delete, default)
+            : !isApplied && _added is not null ? TableStore.ForEach(_added, Collect, default)
+            : Task.CompletedTask;
+        await work.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private static void CheckCurrent(TableDefinition used, TableDefinition? current)
+    {
+        if (current?.Id == used.Id && (current.LastIndexId, current.IndexedIn) != (used.LastIndexId, used.IndexedIn))
+            throw ApiException.Outdated();
+    }
+
+    private Value? AddEntries(TableDefinition table, Key key, ItemRow? old, Value? value)
     {
         store.WrittenAt[table.Id] = store.Time.GetTimestamp();
         store.Signals.Send(table, ReplicaSignal.Written);
@@ -62,25 +110,6 @@ internal sealed class EntryWrites(TableStore store)
         }
 
         return value is null ? null : IndexedValue.Create(terms, IndexedValue.PayloadOf(value).Span);
-    }
-
-    /// <summary>Stores the new entries, for a client's call or, if that is null, in the background.</summary>
-    /// <exception cref="ApiException">An entry may be missing, so the items must not be written.</exception>
-    public Task Put(ApiCall? call) => _added switch
-    {
-        null => Task.CompletedTask,
-        [var only] => Put(only.Entry, call),
-        _ => PutAll(call),
-    };
-
-    /// <summary>Deletes the entries that a write with a known outcome has left stale. It throws nothing.</summary>
-    /// <remarks>The winner of a conflict may have the same term and base, so a loser's entries are checked.</remarks>
-    public async Task CleanUp(bool isApplied)
-    {
-        var work = isApplied && _replaced is not null ? TableStore.ForEach(_replaced, Delete, default)
-            : !isApplied && _added is not null ? TableStore.ForEach(_added, Collect, default)
-            : Task.CompletedTask;
-        await work.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private Task PutAll(ApiCall? call) => TableStore.ForEach(_added!, added => Put(added.Entry, call), default);

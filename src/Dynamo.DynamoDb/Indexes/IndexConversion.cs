@@ -14,7 +14,7 @@ internal sealed class IndexConversion(DynamoDbService service) : Job("Indexing t
     private Catalog Catalog => service.Catalog;
 
     /// <summary>Returns whether a table needs a step. The generation is null if it is not known.</summary>
-    public bool IsDue(TableDefinition table, long? generation) => table.Indexes.Any(index =>
+    public bool IsDue(TableDefinition table, long? generation) => MayLackLateWrites(table) || table.Indexes.Any(index =>
         index.InitialKind is not null || LacksNumbers(index) || WantsBuild(table, index) != index.Build is not null
         || (index.Build is { } build
             && (build.State == BuildState.Draining || build.Generation != (generation ?? build.Generation))));
@@ -57,6 +57,7 @@ internal sealed class IndexConversion(DynamoDbService service) : Job("Indexing t
             var next = await ResetIfDamaged(table, isAfterLoss).ConfigureAwait(false);
             next = await Plan(next, BuildState.Filling).ConfigureAwait(false);
             next = await AddNumbers(next).ConfigureAwait(false);
+            next = await BackfillConclusively(next).ConfigureAwait(false);
             var before = TableCodec.Encode(table);
             if (TableCodec.Encode(next).Equals(before)) return;
             await Catalog.TryChange(table, current => TableCodec.Encode(current).Equals(before) ? next : current)
@@ -104,6 +105,24 @@ internal sealed class IndexConversion(DynamoDbService service) : Job("Indexing t
         if (!table.Indexes.Any(LacksNumbers)) return table;
         table = VectorDefinition.WithNumberTerms(await SkipUsedIds(table).ConfigureAwait(false));
         return table with { LastIndexId = table.LastIndexId + 1, SchemaVersion = table.SchemaVersion + 1 };
+    }
+
+    // A table whose schema has never changed has had no backfill.
+    private bool MayLackLateWrites(TableDefinition table) =>
+        table is { ConclusiveAfter: null, SchemaVersion: > 1 } && service.Node.View()?.FormatLevel >= Eras.Level
+        && (table.TimeToLive is not null || table.Indexes.Any(static index => !index.IsLocal));
+
+    // The new id starts a backfill, during which the indexes keep serving.
+    private async Task<TableDefinition> BackfillConclusively(TableDefinition table)
+    {
+        if (!MayLackLateWrites(table)) return table;
+        table = await SkipUsedIds(table).ConfigureAwait(false);
+        return table with
+        {
+            ConclusiveAfter = table.LastIndexId,
+            LastIndexId = table.LastIndexId + 1,
+            SchemaVersion = table.SchemaVersion + 1,
+        };
     }
 
     // Without a tag, an existing index keeps its kind.

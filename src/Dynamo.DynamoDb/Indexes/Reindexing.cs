@@ -10,14 +10,14 @@ internal static class Reindexing
 
     /// <summary>Indexes an item that a call has just written, if its table has gained an index meanwhile.</summary>
     /// <remarks>
-    /// A slow write can take effect behind the backfill. If a definition that is still valid after the write lacks an
-    /// index, that index's backfill has not begun, and will see the write. This ends by the call's deadline. The next
-    /// pass makes up for a failure, but an index that queries already use must not lack an acknowledged item.
+    /// A slow write can take effect behind a backfill that is not conclusive. If a definition that is still valid after
+    /// the write lacks an index, that index's backfill has not begun, and will see the write. This ends by the call's
+    /// deadline. The next pass makes up for a failure, but an index in use must not lack an acknowledged item.
     /// </remarks>
     /// <exception cref="ApiException">The write has been applied, but may lack an entry.</exception>
     public static Task AfterWrite(ApiCall call, Key key, ItemChange change)
     {
-        if (change.New is null) return Task.CompletedTask;
+        if (change.New is null || change.Table.ConclusiveAfter is not null) return Task.CompletedTask;
         var used = change.Table;
         var lookup = call.Catalog.TryGet(used.Name).Preserve();
         return lookup.IsCompletedSuccessfully && !IsOutdated(used, lookup.Result)

@@ -26,7 +26,7 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
         /// <summary>Each write has its final result.</summary>
         Ended,
 
-        /// <summary>Nothing was written, because the item has changed or one of the writes has no time left.</summary>
+        /// <summary>Nothing was written, because the item or its era has changed, or a write is out of time.</summary>
         Retry,
 
         /// <summary>The result is too large or invalid, which need not be the fault of every write.</summary>
@@ -136,7 +136,15 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
 
         var entries = new EntryWrites(call.Store);
         var value = entries.Add(table, _key, old, change.Encode());
-        await entries.Put(call).ConfigureAwait(false);
+        try
+        {
+            await entries.Put(call).ConfigureAwait(false);
+        }
+        catch (ApiException error) when (error.IsOutdated)
+        {
+            return Attempt.Retry;
+        }
+
         if (!ItemStore.HasTimeToWrite(call)) return Attempt.Retry;
 
         var condition = isBlind ? WriteCondition.None : WriteCondition.Unchanged;
@@ -154,7 +162,8 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
                 await ItemStore.ConfirmReplica(call, table).ConfigureAwait(false);
                 await Reindexing.AfterWrite(call, _key, change).ConfigureAwait(false);
                 return Attempt.Ended;
-            case ConditionFailed:
+            case ConditionFailed failed:
+                call.Store.Learn(failed.Eras);
                 _ = entries.CleanUp(isApplied: false);
                 return Attempt.Retry;
             case TooLarge or BadRequest when writes.Count > 1:

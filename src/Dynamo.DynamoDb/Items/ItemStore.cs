@@ -76,6 +76,7 @@ internal sealed class ItemStore(INodePort node, TimeProvider time)
     }
 
     /// <summary>Runs an action while no other request of this node changes the given items.</summary>
+    /// <remarks>It repeats an action whose error <see cref="ApiException.IsOutdated"/>.</remarks>
     public async Task<T> InTurn<T>(ApiCall call, IEnumerable<Key> keys, Func<Task<T>> action)
     {
         List<Key> entered = [];
@@ -88,7 +89,18 @@ internal sealed class ItemStore(INodePort node, TimeProvider time)
                 entered.Add(key);
             }
 
-            return await action().ConfigureAwait(false);
+            while (true)
+            {
+                try
+                {
+                    return await action().ConfigureAwait(false);
+                }
+                catch (ApiException error) when (error.IsOutdated)
+                {
+                    call.Store.Learn(error.Eras);
+                    if (!HasTimeToWrite(call)) throw OutOfTime();
+                }
+            }
         }
         finally
         {

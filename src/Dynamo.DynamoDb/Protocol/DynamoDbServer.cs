@@ -102,6 +102,12 @@ internal sealed class DynamoDbServer : ITableApi, IAsyncDisposable
     }
 
     /// <inheritdoc/>
+    public long EraOf(Key key) => Service.Store.EraOf(key);
+
+    /// <inheritdoc/>
+    public void Learn(KnownEras eras) => Service.Store.Learn(eras);
+
+    /// <inheritdoc/>
     public Func<ItemBatchWrite, Task<Outcome>>? ImporterFor(Value definition) => ImportedWrite.For(Service, definition);
 
     /// <inheritdoc/>

@@ -77,7 +77,7 @@ internal sealed class ImageWriter(LocalReplica local, Replica peer, StoredCursor
             ConcurrentQueue<ItemImage> conflicts = [];
             await TableStore.ForEach(newer, async next =>
             {
-                if (!await Write(next.Image, next.Row)) conflicts.Enqueue(next.Image);
+                if (!await Write(KeyOf(table, next.Image), next.Image, next.Row)) conflicts.Enqueue(next.Image);
             }, cancel);
             images = [.. conflicts];
         }
@@ -86,11 +86,11 @@ internal sealed class ImageWriter(LocalReplica local, Replica peer, StoredCursor
     }
 
     // The item is not validated, because an index that its writer did not have must not stop replication.
-    private async Task<bool> Write(ItemImage image, ItemRow row)
+    private async Task<bool> Write(Key key, ItemImage image, ItemRow row)
     {
+        var lastEra = local.Store.EraOf(key);
         var table = await local.Get();
-        var key = KeyOf(table, image);
-        var value = StoredItem.WithTerms(table, image.Value());
+        var value = StoredItem.WithTerms(table, image.Value()).WithLastEra(lastEra);
         var isReported = image.Stamp().IsExpiry && table.Replicas!.ReportsExpiry(image.Stamp(), isOwn: false);
         var capture = table.Capture is { } plain ? plain with { IsExpiry = isReported } : null;
         try
@@ -106,7 +106,8 @@ internal sealed class ImageWriter(LocalReplica local, Replica peer, StoredCursor
                 + $"Raise its max-value-bytes, or delete or shrink the item in {peer.Region}.");
         }
 
-        // A slow write can take effect behind the backfill of a new index.
+        // A slow write can take effect behind a backfill that is not conclusive.
+        if (table.ConclusiveAfter is not null) return true;
         var current = await local.Get();
         if (current.LastIndexId > table.LastIndexId && await local.Store.Read(key) is { } found)
             await Reindexing.Correct(local.Store, current, new KeyedValue(key, found));

@@ -26,6 +26,12 @@ internal sealed class ApiException(string code, string message, int status = 400
     /// <summary>Whether the call ran out of time, and had no effect.</summary>
     public bool IsCleanTimeout { get; private set; }
 
+    /// <summary>Whether nothing was written because the items' index terms may be outdated.</summary>
+    public bool IsOutdated { get; private init; }
+
+    /// <inheritdoc cref="ConditionFailed.Eras"/>
+    public KnownEras? Eras { get; private init; }
+
     public static ApiException Validation(string message, string? hint = null) =>
         new("ValidationException", message) { Hint = hint };
 
@@ -57,6 +63,14 @@ internal sealed class ApiException(string code, string message, int status = 400
     /// <summary>Returns the error for a request that had no effect because the cluster cannot serve it now.</summary>
     public static ApiException Unavailable(string message) => new("ServiceUnavailable", message, 503);
 
+    /// <summary>Returns the error for a write that must be encoded again, which its caller does at once.</summary>
+    public static ApiException Outdated(KnownEras? eras = null) =>
+        new("ServiceUnavailable", "Nothing was written, because an index has been added. Retry the request.", 503)
+        {
+            IsOutdated = true,
+            Eras = eras,
+        };
+
     /// <summary>Returns the error for a request whose outcome is unknown.</summary>
     public static ApiException Internal(string message) => new("InternalServerError", message, 500);
 
@@ -66,6 +80,7 @@ internal sealed class ApiException(string code, string message, int status = 400
     {
         Overloaded => Throttling(outcome.Message),
         TimedOut { IsLocked: true } => TransactionConflict(),
+        ConditionFailed { Eras: { } eras } => Outdated(eras),
         NotReady => Unavailable(outcome.Message),
         Core.Unavailable failure =>
             QuorumFailure("Too few of the nodes that store the data are available.", failure.MayTakeEffect),

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 
 namespace Dynamo.DynamoDb;
 
@@ -29,6 +30,9 @@ internal sealed class TableStore(INodePort node, TimeProvider time)
     public ReplicaSignals Signals => LazyInitializer.EnsureInitialized(ref field, () => new(this));
 
     public PageHints Hints { get; } = new();
+
+    /// <summary>The coordinator's eras, from its first rejection of a write for its era.</summary>
+    private KnownEras Eras { get; set; } = new();
 
     public INodePort Node => node;
 
@@ -64,6 +68,16 @@ internal sealed class TableStore(INodePort node, TimeProvider time)
     public int WidthFor(long items, ScanCursor next) => (int)Math.Clamp(
         Limits.SmallTableItems * (next.Partition.Index + 1L) / Math.Max(1, items + (items / 4)),
         1, Math.Max(1, node.Ring.PartitionCount / node.Ring.Nodes.Length));
+
+    /// <summary>Returns the last era for an item's write. Its definition must be looked up afterwards.</summary>
+    /// <remarks>A backfill begins a later era only once no cache has a definition without its index.</remarks>
+    public long EraOf(Key key) => Eras.Of(node.Ring.PartitionOf(key)).Value;
+
+    /// <summary>Adopts the eras of a rejected write, if it has any.</summary>
+    public void Learn(KnownEras? eras)
+    {
+        if (eras is not null) Eras = eras;
+    }
 
     /// <summary>Reads the records of a partition key whose sort keys have a prefix.</summary>
     public ValueTask<List<KeyedValue>> List(string partitionKey, string prefix = "")
@@ -102,6 +116,7 @@ internal sealed class TableStore(INodePort node, TimeProvider time)
             MayWriteTables = true,
         };
         var outcome = await Execute(request).ConfigureAwait(false);
+        Learn((outcome as ConditionFailed)?.Eras);
         return outcome is Stored or ConditionFailed ? outcome as Stored : throw ApiException.From(outcome);
     }
 
@@ -131,13 +146,15 @@ internal sealed class TableStore(INodePort node, TimeProvider time)
 
     /// <summary>Reads a page of a table's items, up to a last partition or to the end.</summary>
     public async Task<ScanPage> Scan(
-        string bucket, ScanCursor from, bool abortsUncaptured = false, PartitionId? through = null)
+        string bucket, ScanCursor from, bool abortsUncaptured = false, PartitionId? through = null,
+        ImmutableSortedDictionary<int, Ballot>? eras = null)
     {
         var last = through ?? new PartitionId(node.Ring.PartitionCount - 1);
         var request = new ScanRequest(bucket, from, last, Limits.PageSize)
         {
             Timeout = Timeout,
             AbortsUncaptured = abortsUncaptured,
+            Eras = eras,
         };
         var outcome = await Execute(request).ConfigureAwait(false);
         return outcome as ScanPage ?? throw ApiException.From(outcome);

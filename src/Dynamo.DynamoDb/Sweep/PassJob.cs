@@ -9,6 +9,8 @@ internal sealed class PassJob(DynamoDbService service, bool isAwaited)
     private static readonly TimeSpan OverdueAfter = TimeSpan.FromSeconds(10), BackfillPoll = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxIdleDelay = TimeSpan.FromDays(7), IdleAfter = 4 * SweepState.MaxBackoff;
 
+    public bool IsRoutine => !isAwaited;
+
     private DateTimeOffset Now => service.Time.GetUtcNow();
 
     public override async ValueTask<IEnumerable<JobStep>?> Due(JobPoll poll)

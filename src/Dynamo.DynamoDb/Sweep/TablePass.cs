@@ -2,17 +2,18 @@ namespace Dynamo.DynamoDb;
 
 /// <summary>One pass over a table, which corrects the index terms of its items and counts them.</summary>
 /// <remarks>
-/// The first complete pass after an index was created is its backfill. Later passes remove the terms of deleted
-/// indexes, and correct the delayed writes that <see cref="Reindexing.AfterWrite"/> has not.
+/// The first complete pass after an index was created is its backfill, which reads with a <see cref="ConclusiveScan"/>.
+/// Later passes remove the terms of deleted indexes. Until the upgrade to <see cref="Eras.Level"/> is finalized, they
+/// also correct the delayed writes that <see cref="Reindexing.AfterWrite"/> has not.
 /// </remarks>
 internal sealed class TablePass(TableStore store, Catalog catalog)
 {
     /// <summary>The task's name in its claim.</summary>
     public const string Name = "pass";
 
-    private const int PassesPerBusyInterval = 10, BackfillWorkers = 3;
+    private const int PassesPerBusyInterval = 10, BackfillWorkers = 3, IdleRatio = 200;
 
-    // The pass after a backfill follows once all writes that were in flight have timed out.
+    // The pass after a backfill waits at least until all writes that were in flight have timed out.
     private static readonly TimeSpan FirstInterval = TimeSpan.FromSeconds(15), BusyInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>The number of tables in the cluster. With many, routine passes are rarer in proportion.</summary>
@@ -51,19 +52,20 @@ internal sealed class TablePass(TableStore store, Catalog catalog)
         return new Pass(table, state, await task.Read())
         {
             IsBackfill = isBackfill,
+            Reader = isBackfill && ConclusiveScan.IsNeeded(table, store.Node.View()) ? new(store) : null,
             IsAwaited = isBackfill || (EntriesOf is null && table.Builds.Any(IsFilling)),
         };
     }
 
     private static bool IsFilling(IndexBuild build) => build.State == BuildState.Filling;
 
-    // The second pass with a build has found the writes that took effect behind the first.
+    // Unless the backfill is conclusive, only a second pass finds the writes that took effect behind it.
     private static TableDefinition Advance(TableDefinition current, Pass pass) => current with
     {
         Indexes = [.. current.Indexes.Select(index => index with
         {
             Build = index.Build is { } build && IsFilling(build) && pass.Table.Builds.Contains(build)
-                && build.Id <= pass.State.LastIndexId
+                && (pass.IsConclusive || build.Id <= pass.State.LastIndexId)
                     ? build with { State = BuildState.Ready }
                     : index.Build,
         })],
@@ -77,7 +79,8 @@ internal sealed class TablePass(TableStore store, Catalog catalog)
         var (workers, ratio) = pass.IsAwaited ? (BackfillWorkers, JobPace.Shared) : (1, JobPace.Routine);
         return new PartWorkers(task, scan, Page, IsWanted) { Workers = workers, PauseRatio = ratio }.Run(cancel);
 
-        Task<ScanCursor?> Page(PartPage part) => SweepPage(table, part.From, part.Totals, part.Last, cancel);
+        Task<ScanCursor?> Page(PartPage part) =>
+            SweepPage(table, pass.Reader, part.From, part.Totals, part.Last, cancel);
 
         async Task<bool> IsWanted()
         {
@@ -100,7 +103,7 @@ internal sealed class TablePass(TableStore store, Catalog catalog)
 
         var totals = new TaskTotals { Statistics = progress.Counted, Items = progress.Counted.ItemCount };
         var pace = new JobPace(store, pass.IsAwaited ? JobPace.Prompt : JobPace.Routine);
-        while (await SweepPage(table, progress.Next, totals, last: null, cancel) is { } next)
+        while (await SweepPage(table, pass.Reader, progress.Next, totals, last: null, cancel) is { } next)
         {
             if (store.IsLarge(totals.Items, next))
             {
@@ -130,7 +133,9 @@ internal sealed class TablePass(TableStore store, Catalog catalog)
     {
         var (table, state, stored) = pass;
         var isChanged = !totals.Statistics.HasSameTotalsAs(state.Statistics);
-        var interval = pass.IsBackfill ? FirstInterval : NextInterval(state.Interval, isChanged, totals.Worked);
+        var interval = !pass.IsBackfill ? NextInterval(state.Interval, isChanged, totals.Worked)
+            : pass.IsConclusive ? TimeSpan.FromTicks(Math.Max(FirstInterval.Ticks, IdleRatio * totals.Worked.Ticks))
+            : FirstInterval;
         var next = new SweepState(table.LastIndexId, store.Time.GetUtcNow() + interval, interval, totals.Statistics);
 
         // Every page was read with a definition that had these indexes. They are activated first, because the new state
@@ -147,19 +152,22 @@ internal sealed class TablePass(TableStore store, Catalog catalog)
     private TimeSpan NextInterval(TimeSpan previous, bool isChanged, TimeSpan worked)
     {
         var backoff = Math.Min(isChanged ? 0 : 4 * previous.Ticks, SweepState.MaxBackoff.Ticks);
-        var budget = Math.Max(200 * worked.Ticks, BusyInterval.Ticks * Math.Max(1, Tables / PassesPerBusyInterval));
+        var shortest = BusyInterval * Math.Max(1, Tables / PassesPerBusyInterval);
+        var budget = Math.Max(IdleRatio * worked.Ticks, shortest.Ticks);
 
-        // A member that has been down since a backfill may have the only copy of a write without the new terms.
+        // Without eras, a member that has been down since a backfill may have a write that lacks the new terms.
         var awaitsMember = previous <= SweepState.MaxBackoff
-            && store.Node.View() is { } view && !view.Everybody.All(view.IsReachable);
+            && store.Node.View() is { FormatLevel: < Eras.Level } view && !view.Everybody.All(view.IsReachable);
         return TimeSpan.FromTicks(
             Math.Max(backoff, awaitsMember ? Math.Min(budget, SweepState.MaxBackoff.Ticks) : budget));
     }
 
     private async Task<ScanCursor?> SweepPage(
-        TableDefinition table, ScanCursor from, TaskTotals totals, PartitionId? last, CancellationToken cancel)
+        TableDefinition table, ConclusiveScan? reader, ScanCursor from, TaskTotals totals, PartitionId? last,
+        CancellationToken cancel)
     {
-        var page = await store.Scan(TableType.BucketOf(IdOf(table)), from, through: last);
+        var bucket = TableType.BucketOf(IdOf(table));
+        var page = await (reader?.Read(bucket, from, last) ?? store.Scan(bucket, from, through: last));
         totals.Items += page.Items.Length;
         if (EntriesOf is { } index)
         {
@@ -197,6 +205,12 @@ internal sealed class TablePass(TableStore store, Catalog catalog)
     private sealed record Pass(TableDefinition Table, SweepState State, TaskState? Stored)
     {
         public bool IsBackfill { get; init; }
+
+        /// <summary>The scan of a backfill that must end the writes in flight, or null.</summary>
+        public ConclusiveScan? Reader { get; init; }
+
+        /// <summary>Whether it is a backfill behind which no write without its terms can take effect.</summary>
+        public bool IsConclusive => IsBackfill && Table.ConclusiveAfter is not null;
 
         /// <summary>Whether an index or a conversion is waiting for the pass.</summary>
         public bool IsAwaited { get; init; }

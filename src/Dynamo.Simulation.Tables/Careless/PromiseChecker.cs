@@ -11,6 +11,9 @@ internal sealed class PromiseChecker(TableCluster cluster, RunJournal journal)
 {
     public const string Name = "a command is rejected or keeps its promise";
 
+    // Until the upgrade is finalized, an index may lack a write that was never acknowledged.
+    private readonly bool _indexesEveryWrite = !cluster.IsUpgradePending;
+
     public List<PromisedTable> Tables { get; } = [];
 
     /// <summary>The number of times that stored data has been destroyed.</summary>
@@ -50,6 +53,7 @@ internal sealed class PromiseChecker(TableCluster cluster, RunJournal journal)
     private async Task<bool> Check(PromisedTable table, string group)
     {
         var (began, damages, written) = (cluster.Now, Damages, table.Acknowledged.ToList());
+        if (_indexesEveryWrite) written.AddRange(table.Expected);
         var (response, indexed) = await table.Requests.QueryIndex(group)
             .ReadAll((operation, page) => cluster.Call(operation, page));
         if (!response.IsOk) return false;

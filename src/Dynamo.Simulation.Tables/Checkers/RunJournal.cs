@@ -98,6 +98,9 @@ internal sealed record Lifetime(long Requested, long From)
     /// <summary>The time from which it is certainly off.</summary>
     public long Ended { get; set; } = long.MaxValue;
 
+    /// <summary>Whether an index was added before the upgrade was finalized.</summary>
+    public bool PrecedesUpgrade { get; init; }
+
     public bool IsOn => Until == long.MaxValue;
 
     public bool Covers(MapOperation operation) => From <= operation.Began && operation.Ended < Until;

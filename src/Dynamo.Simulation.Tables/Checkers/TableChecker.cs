@@ -78,9 +78,9 @@ internal sealed class TableChecker(TableJournal table)
         bool MayEscape(List<long> values) => values.DistinctBy(ItemNames.RankOf).Count() > 1
             && (query.IsPaged || (values.Count > 2 && read.Ended - read.Began >= SlowQuery));
 
-        // A write that times out may take effect behind the backfill, and is then indexed only by the next pass.
+        // Until the upgrade is finalized, a write that times out may take effect behind the backfill.
         bool IsIndexed(KeyWrite? write) => write is not null && ItemNames.GroupOf(write.Value) == group
-            && (write.Call.Outcome == RegisterOutcome.Ok || write.Call.Began >= index.From
+            && (!index.PrecedesUpgrade || write.Call.Outcome == RegisterOutcome.Ok || write.Call.Began >= index.From
                 || write.AppliedBy < index.Requested);
     }
 

@@ -43,6 +43,37 @@ internal sealed class ItemClients(TableCluster cluster, RunJournal journal)
         return true;
     }
 
+    /// <summary>Checks that a table's index has each item that two scans, before and after it, have found.</summary>
+    public async Task CheckIndex(TableJournal table)
+    {
+        var requests = Requests.Of(table);
+        var before = await ReadInsistently(requests.Scan());
+        var indexed = (await ReadInsistently(requests.QueryIndex(ItemNames.GroupOf(0))))
+            .Concat(await ReadInsistently(requests.QueryIndex(ItemNames.GroupOf(1))));
+        if (before.Intersect(await ReadInsistently(requests.Scan())).Except(indexed).FirstOrDefault() is { } missing)
+            journal.Report(TableChecker.Indexes, $"In {table}: At the end, the index lacks {missing}.");
+
+        async Task<List<string>> ReadInsistently(PageQuery query) =>
+            (await query.ReadAll((operation, page) => cluster.Insist(operation, page))).Items
+                .ConvertAll(static item => $"{Requests.NameOf(item)}={Requests.ValueOf(item)}");
+    }
+
+    /// <summary>Puts an item, or several in a transaction.</summary>
+    public Task Put(TableJournal table, string[] keys) => Write(table, [.. keys.Select(Put)]);
+
+    /// <summary>Gets an item, or several in a transaction.</summary>
+    public async Task Get(TableJournal table, string[] keys)
+    {
+        var (requests, read) = (Requests.Of(table), Begin([]));
+        var gets = keys.Select(key => new { Get = requests.Get(key) });
+        var response = keys is [var only]
+            ? await cluster.Call("GetItem", requests.Get(only))
+            : await cluster.Call("TransactGetItems", new { TransactItems = gets });
+        var results = keys.Length == 1 ? [response.Body] : response.Body.List("Responses");
+        read = End(read, keys.Zip(results, static (key, result) => Read(key, result.Find("Item"))));
+        if (IsResult(table, read, response) && response.IsOk) Record(table, read);
+    }
+
     private static IEnumerable<KeyAccess> AccessesOf(TableJournal table, List<JsonElement> items) =>
         items.Where(Requests.Of(table).Owns).Select(static item => Read(Requests.NameOf(item), item));
 
@@ -141,18 +172,6 @@ internal sealed class ItemClients(TableCluster cluster, RunJournal journal)
         var response = await cluster.Call("TransactWriteItems", request);
         return response.IsUnknown && token is not null
             && await cluster.Call("TransactWriteItems", request) is { IsOk: true } repeated ? repeated : response;
-    }
-
-    private async Task Get(TableJournal table, string[] keys)
-    {
-        var (requests, read) = (Requests.Of(table), Begin([]));
-        var gets = keys.Select(key => new { Get = requests.Get(key) });
-        var response = keys is [var only]
-            ? await cluster.Call("GetItem", requests.Get(only))
-            : await cluster.Call("TransactGetItems", new { TransactItems = gets });
-        var results = keys.Length == 1 ? [response.Body] : response.Body.List("Responses");
-        read = End(read, keys.Zip(results, static (key, result) => Read(key, result.Find("Item"))));
-        if (IsResult(table, read, response) && response.IsOk) Record(table, read);
     }
 
     private async Task<List<JsonElement>?> ReadRange(TableJournal table, PageQuery query, string prefix)

@@ -4,7 +4,7 @@ using Dynamo.DynamoDb;
 namespace Dynamo.Simulation.Tables;
 
 /// <summary>The operator of one table name, which makes one change at a time and repeats it until it is done.</summary>
-internal sealed class TableOperator(TableCluster cluster, RunJournal journal, string name)
+internal sealed class TableOperator(TableCluster cluster, RunJournal journal, LateWrites lateWrites, string name)
 {
     private readonly Prng _random = cluster.Random;
     private readonly Requests _requests = new(name) { HasRanks = true };
@@ -52,6 +52,7 @@ internal sealed class TableOperator(TableCluster cluster, RunJournal journal, st
         if (_kind is not null && Table.Indexes is [.., { IsOn: true }]) await cluster.Until(IsConverted);
         for (var value = 0; value < 2 && Table.Indexes is [.., { IsOn: true }]; value++)
             await cluster.Until(() => clients.QueryIndex(Table, ItemNames.GroupOf(value)));
+        if (Table.Indexes is [.., { IsOn: true, PrecedesUpgrade: false }]) await clients.CheckIndex(Table);
         if (Table.Streams is not [.., { Life.IsOn: true }]) return;
         await _trigger!.TryCreate();
         await ToggleStream();
@@ -109,7 +110,9 @@ internal sealed class TableOperator(TableCluster cluster, RunJournal journal, st
             return;
         }
 
-        var added = await TurnOn("UpdateTable", _requests.SetIndex(true));
+        await lateWrites.Begin(Table);
+        var precedesUpgrade = cluster.IsUpgradePending;
+        var added = await TurnOn("UpdateTable", _requests.SetIndex(true)) with { PrecedesUpgrade = precedesUpgrade };
         await cluster.Until(async () =>
             (await Describe()).List("GlobalSecondaryIndexes")[0].Text("IndexStatus") == "ACTIVE");
         Table.Indexes.Add(added);
@@ -118,6 +121,8 @@ internal sealed class TableOperator(TableCluster cluster, RunJournal journal, st
     private async Task Convert()
     {
         _kind = _kind == IndexKinds.Partitioned ? IndexKinds.Colocated : IndexKinds.Partitioned;
+        if (_kind == IndexKinds.Partitioned && Table.Indexes is [.., { IsOn: true }] && !cluster.IsUpgradePending)
+            await lateWrites.Begin(Table);
         await cluster.Insist("TagResource", _requests.Convert(_kind));
         if (Table.Indexes is [.., { IsOn: true }]) journal.Situations.Add($"a conversion to a {_kind} index");
     }

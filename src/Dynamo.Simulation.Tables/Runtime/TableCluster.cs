@@ -65,6 +65,12 @@ internal sealed class TableCluster
     /// <summary>Whether each process starts its sweep.</summary>
     public bool Sweeps { get; set; } = true;
 
+    /// <summary>Whether the sweep has routine passes, which would repair an incomplete index.</summary>
+    public bool HasRoutinePasses { get; set; } = true;
+
+    /// <summary>Whether the previous release could still return, so that backfills are not conclusive.</summary>
+    public bool IsUpgradePending => Simulator.Upgrade is { IsFinalized: false };
+
     public JobLimits Limits { get; init; } = new() { MinSwapItems = 2 };
 
     public long Now => Simulator.Now;

@@ -40,7 +40,9 @@ internal sealed class TableProcess : INodeLayer, ILogger
 
     private SimulatedRuntime Runtime => _cluster.Runtime;
 
-    public void StartSweep() => Post(() => _cluster.Watch(Service.Jobs.Run(TableJobs.Of(Service), default)));
+    public void StartSweep() => Post(() => _cluster.Watch(Service.Jobs.Run(
+        [.. TableJobs.Of(Service).Where(job => _cluster.HasRoutinePasses || job is not PassJob { IsRoutine: true })],
+        default)));
 
     /// <summary>Serves a client's call.</summary>
     public Task<ApiResponse> Call(ApiOperation operation, byte[] body)

@@ -60,9 +60,10 @@ public class WireTagTests
             "Agree=0 Guard=1 Idle=2 IdleSync=3 Fence=4 Verify=5 Remove=6 Release=7", Numbers<ReapStage>());
         Assert.Equal("None=0 Absent=1 Exists=2 Unchanged=3", Numbers<WriteCondition>());
         Assert.Equal(
-            "Read=0 ReadIfAgreed=1 Write=2 ReadVersion=3 Lock=4 Apply=5 Discard=6 Swap=7 Range=8 Clear=9 Bulk=32",
+            "Read=0 ReadIfAgreed=1 Write=2 ReadVersion=3 Lock=4 Apply=5 Discard=6 Swap=7 Range=8 Clear=9 Bulk=32"
+            + " NextEra=33",
             Numbers<OperationKind>());
-        Assert.Equal(12, (int)CallStatus.Backlogged);
+        Assert.Equal((12, 13), ((int)CallStatus.Backlogged, (int)CallStatus.EraEnded));
         Assert.Equal("Same=0 Different=1 Truncated=2 Abstained=3", Numbers<RangeCheckResult>());
         Assert.Equal("Open=0 Committed=1 Canceled=2", Numbers<TransactionState>());
         Assert.Equal("Put=0 Delete=1 Check=2", Numbers<ActionKind>());

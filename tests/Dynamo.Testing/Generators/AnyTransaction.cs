@@ -14,6 +14,7 @@ internal static class AnyTransaction
         r => new BulkVote(Any.Id(r), SortedKey(r), new Ballot(r.Below(1 << 30)),
             new RangeRows(Any.Many(r, 3, static x => new RangeRow(SortedKey(x), Any.Record(x))), null),
             r.Chance(0.5) ? new UInt128(r.Next(), r.Next()) : null),
+        r => new EraVote(Any.Id(r), SortedKey(r), r.Below(1000), r.Chance(0.5) ? default : Era(r)),
         r => new RangeCheck(Any.Id(r), SortedKey(r), r.Below(1000), Range(r), r.Below(1000), new UInt128(r.Next(), r.Next())),
         r => new RangeCheckReply(Any.Id(r), (RangeCheckResult)r.Below(4),
             Any.Many(r, 3, static x => new RowEntry(SortedKey(x), new Ballot(x.Below(1 << 30)), false, Record.Empty))),
@@ -46,18 +47,22 @@ internal static class AnyTransaction
             x.Chance(0.5) ? new Found(Any.Siblings(x), Context(x)) : new NotFound(Context(x), null))),
     ];
 
-    public static ConsistentOperation Operation(Prng r) => r.Below(5) switch
+    public static ConsistentOperation Operation(Prng r) => r.Below(8) switch
     {
         0 => ConsistentOperation.ReadVersion,
         1 => new ConsistentOperation(OperationKind.Lock, (WriteCondition)r.Below(4), r.Below(1000)) { Intent = Intent(r) },
         2 => ConsistentOperation.Resolve(Intent(r), r.Chance(0.5)),
         3 => new ConsistentOperation(OperationKind.Swap, WriteCondition.Unchanged, r.Below(1000), Any.Value(r)),
+        4 => ConsistentOperation.NextEra,
+        5 => new ConsistentOperation(OperationKind.Write, Value: Any.Value(r)) { Era = Era(r) },
+        6 => new ConsistentOperation(OperationKind.Range) { Range = Range(r), Limit = r.Below(1000), Era = Era(r) },
         _ => new ConsistentOperation(OperationKind.Range) { Range = Range(r), Limit = r.Below(1000) },
     };
 
     public static ConsistentReply Reply(Prng r)
     {
         var status = r.Chance(0.3) ? CallStatus.Backlogged : r.Chance(0.5) ? CallStatus.Locked : CallStatus.Queued;
+        if (r.Chance(0.3)) status = CallStatus.EraEnded;
         if (r.Chance(0.5)) return new ConsistentReply(Any.Id(r), r.Next(), status, r.Next(), LockedRecord(r));
         var partition = SortedKey(r);
         var rows = Any.Many(r, 3, x => new RangeRow(partition.WithSortKey(Any.Bytes(x, x.Below(5))), LockedRecord(x)));
@@ -79,6 +84,8 @@ internal static class AnyTransaction
         if (r.Chance(0.5)) return null;
         return Any.Bytes(r, r.Below(4));
     }
+
+    private static Ballot Era(Prng r) => Eras.After(Ballot.Of(1 + r.Below(1000), r.Below(1 << 30), voter: 0));
 
     private static ScanCursor Cursor(Prng r) => new(new PartitionId(r.Below(256)), Any.Bytes(r, r.Below(4)));
 

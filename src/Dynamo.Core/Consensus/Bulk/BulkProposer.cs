@@ -69,6 +69,7 @@ internal sealed class BulkProposer(ConsensusNode node, ConsensusGroup group, Key
         }
 
         var highest = Ballot.Max(Ballot.Max(_highestSeen, _ballot), Ballot.Max(group.State.Floor, group.RestoreFloor));
+        highest = Ballot.Max(highest, group.State.Era);
         foreach (var (_, row) in _replaced?.Rows ?? []) highest = Ballot.Max(highest, row.Promised);
         if (highest.Above(_configuration.Epoch, group.VoterIndex) is not { } ballot)
         {

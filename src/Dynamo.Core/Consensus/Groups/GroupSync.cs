@@ -224,14 +224,18 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group, GroupG
             if (local is null || _isStopped) return null;
 
             // A synced row is left alone. It needs nothing from earlier epochs, and a copy could break its promise.
-            return [.. reply.Rows.Where((entry, i) => entry.Accepted > local[i].Accepted && !Group.HasSynced(local[i]))];
+            return [.. reply.Rows.Where((entry, i) => IsNewer(entry, local[i]) && !Group.HasSynced(local[i]))];
         }
+
+        // An item's row that has only a promise is copied too, in epoch 0; see PromiseTraces.
+        private bool IsNewer(RowEntry entry, ConsistentRow local) =>
+            entry.Accepted > local.Accepted || (!local.Exists && Group.HasEras());
 
         // This voter has promised nothing for these keys in the epoch, so copying a ballot amounts to accepting it.
         // That includes the promise of the next ballot, on which the proposer relies if the accept arrives later.
         private void Store(List<RowEntry> rows)
         {
-            foreach (var entry in rows) Node.ReportToWatchers(entry.Key);
+            foreach (var entry in rows.Where(static row => !row.Accepted.IsNone)) Node.ReportToWatchers(entry.Key);
             var changes = rows.Select(row => Group.Rows.Put(row.Key, ConsistentRow.Accept(row.Accepted, row.Record)));
             Node.Budget.WriteTransferred([.. changes.Select(put => put with { IsBulk = _isFarBehind })]);
             sync.OnCopied(RowPage.SizeOf(rows));

@@ -10,9 +10,14 @@ namespace Dynamo.Core.Consensus;
 internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
 {
     private int _queuedFloors;
+    private Ballot _durableEra;
 
     /// <summary>Whether no crash can lower the ballot floor.</summary>
     public bool IsFloorDurable => _queuedFloors == 0;
+
+    private Ballot Era => group.State.Era;
+
+    private bool MayStoreEra => node.View.FormatLevel >= Eras.Level;
 
     /// <summary>Promises a ballot, and returns the accepted record if the proposer does not have it.</summary>
     /// <param name="from">The proposer.</param>
@@ -37,7 +42,7 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
         if (isCopied) row = fetched!.Value;
 
         // An equal ballot is rejected too, because a proposer that has restarted may have used it for another value.
-        if (prepare.Ballot <= PromiseOf(row))
+        if (prepare.Ballot <= PromiseInEra(row))
         {
             Reject(from, prepare.Id, row);
             return;
@@ -55,6 +60,13 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
     public void OnAccept(NodeId from, PaxosAccept accept)
     {
         var (id, key, ballot, record) = accept;
+
+        // Coordinators learn the eras of chosen ballots, and the next backfill must find them in any majority.
+        if (group.VotesIn(ballot.Epoch) && !HasBegun(Eras.Of(ballot)) && MayStoreEra)
+        {
+            AcceptInNewEra(from, accept);
+            return;
+        }
 
         // The row's record serves only to tell whether this is a change, and another version always is one.
         var version = ConsistentRow.VersionOf(record);
@@ -75,7 +87,7 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
             // the accept again would lower. The first copy may still be queued.
             node.SendWhenDurable(from, reply);
         }
-        else if (BreaksPromise(row, ballot))
+        else if (BreaksPromise(row, ballot) || ballot < Era)
         {
             // A key without a value has nothing to delete.
             if (ballot > row.Accepted && (row.HasContent || !record.IsDeleted)) group.Rejected.Add(key, ballot);
@@ -102,7 +114,7 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
         if (row.Accepted == ballot) return true;
 
         // A record that was derived from any other row would give the ballot a second value.
-        if (row.Accepted != clear.Chosen || BreaksPromise(row, ballot)) return false;
+        if (row.Accepted != clear.Chosen || BreaksPromise(row, ballot) || ballot < Era) return false;
         var accepted = ConsistentRow.Accept(ballot, row.Record.Without(clear.Published));
         node.Journal.Add(key, ballot);
         changes.Add(group.Rows.Put(key, accepted, mayChangeVersion: false));
@@ -115,6 +127,7 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
     /// <param name="row">The local row. The step that has read it must make the change its next write.</param>
     public StoreChange? Replay(RowEntry accept, ConsistentRow row)
     {
+        // An ended era is no obstacle, because a conclusive scan has found or superseded whatever a voter has.
         if (!group.Serves(accept.Accepted.Epoch) || BreaksPromise(row, accept.Accepted)) return null;
         Invariant.Holds(accept.Accepted > row.Accepted, "A voter accepts ballots in increasing order.");
         var (accepted, isChange) = (ConsistentRow.Accept(accept.Accepted, accept.Record), IsChange(row, accept.Record));
@@ -147,6 +160,17 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
         else node.Send(from, reply);
     }
 
+    /// <summary>Rejects the ballots of all eras before the given one from now on, and reports its era.</summary>
+    public void OnEraVote(NodeId from, EraVote vote)
+    {
+        if (!group.VotesIn(vote.Epoch) || vote.Era.Epoch > vote.Epoch) node.Send(from, PaxosReply.Abstention(vote.Id));
+        else if (HasBegun(vote.Era)) Grant();
+        else if (MayStoreEra) Begin(vote.Era, Grant);
+        else node.Send(from, PaxosReply.Abstention(vote.Id));
+
+        void Grant() => node.Send(from, new PaxosReply(vote.Id, Vote.Granted, Era, default, Record.Empty));
+    }
+
     /// <summary>Reports the tombstones that must not be removed yet.</summary>
     public void OnTombstoneCheck(NodeId from, TombstoneCheck check)
     {
@@ -174,7 +198,7 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
             if (group.Rows.Read(key, out _, mayOmitValue: true) is not { Exists: true } row) continue;
 
             // The voters have agreed only on this ballot. A row that has changed since may hold a chosen value.
-            if (row.Accepted != accepted) continue;
+            if (row.Accepted != accepted || !group.AllowsReaping(row)) continue;
             Invariant.Holds(!row.HasContent, "Reaping removes no value and no intent.");
             floor = Ballot.Max(floor, row.Promised);
             changes.Add(group.Rows.Remove(key));
@@ -190,6 +214,9 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
     /// <summary>Returns a row's promise. The floor stands in for the promises of the rows that were removed.</summary>
     public Ballot PromiseOf(ConsistentRow row) => row.Exists ? row.Promised : group.State.Floor;
 
+    /// <summary>Works like <see cref="PromiseOf"/>, but is never below the start of the voter's era.</summary>
+    public Ballot PromiseInEra(ConsistentRow row) => Ballot.Max(PromiseOf(row), Era);
+
     private static bool IsChange(ConsistentRow row, Record record)
     {
         var isVacancy = row.Accepted.IsNone && record.Siblings is [{ IsTombstone: true, Timestamp: 0 }];
@@ -202,6 +229,28 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
     // flight, and the voters have agreed to forget the key on the assumption that no such accept can succeed.
     private bool BreaksPromise(ConsistentRow row, Ballot ballot) =>
         row.Exists ? ballot < row.Promised : ballot <= group.State.Floor;
+
+    private bool HasBegun(Ballot era) =>
+        era.Round == 0 || era <= _durableEra || era.Epoch < group.Configuration.Epoch || !group.HasEras();
+
+    private void AcceptInNewEra(NodeId from, PaxosAccept accept) =>
+        Begin(Eras.Of(accept.Ballot), () => OnAccept(from, accept));
+
+    // Runs the action once the era is durable.
+    private void Begin(Ballot era, Action then)
+    {
+        var scope = node.Scope;
+        if (Era < era) group.Save(group.State with { Era = era }, [], OnDurable);
+        else node.WhenDurable(OnDurable);
+        if (era.Round > Ballot.HighRound) group.Reconfigurer.OnRoundsRunningOut();
+
+        void OnDurable()
+        {
+            _durableEra = Ballot.Max(_durableEra, era);
+            node.Scope = scope;
+            then();
+        }
+    }
 
     // A voter that has yet to read this node's journal may not know that it lacks writes, and would advance its
     // position. A check with the same number is a duplicate.
@@ -231,7 +280,7 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
 
     // A rejection is no vote and can only delay the proposer, so it need not wait for the row to be durable.
     private void Reject(NodeId from, RequestId id, ConsistentRow row) =>
-        node.Send(from, new PaxosReply(id, Vote.Preempted, PromiseOf(row), row.Accepted, Record.Empty));
+        node.Send(from, new PaxosReply(id, Vote.Preempted, PromiseInEra(row), row.Accepted, Record.Empty));
 
     private void Store(Key key, ConsistentRow row, NodeId from, PaxosReply reply, bool isChange = false)
     {

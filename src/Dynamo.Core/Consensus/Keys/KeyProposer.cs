@@ -240,7 +240,8 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     }
 
     private bool MayFollow(ConsistentRow row, Ballot chosen) => chosen.Epoch == group.Configuration.Epoch
-        && chosen.Round <= Ballot.HighRound && row.Accepted == chosen && row.Promised == chosen.Next();
+        && chosen.Round <= Ballot.HighRound && row.Accepted == chosen
+        && group.Acceptor.PromiseInEra(row) == chosen.Next() && group.AllowsFastPath(row);
 
     private void StartRound()
     {
@@ -282,6 +283,8 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     // Returns false if the epoch has no ballots left, or the row cannot be read.
     private bool Begin(ConsistentRow row)
     {
+        // The round of a rejected write repeats the value.
+        if (_lacksValue && _queue[0].IsOutdatedAt(row.Promised)) return BeginWithValue();
         var epoch = group.Configuration.Epoch;
         _latest = (row.Accepted, row.Record);
 
@@ -297,16 +300,18 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         if (TryRequestBallot(row) || TryDefer(row)) return true;
 
         // The queue can change during a prepare, and the accept may then have to repeat the value.
-        if (_lacksValue) return ReadWholeRow() is { } whole && Begin(whole);
+        if (_lacksValue) return BeginWithValue();
 
         // A proposer on the fast path advances by one round per write, so a retry must leap to overtake it.
         var rounds = 1 << Math.Min(3 * _failures, 12);
-        var highest = Ballot.Max(Ballot.Max(_highestSeen, group.RestoreFloor), group.Acceptor.PromiseOf(row));
+        var highest = Ballot.Max(Ballot.Max(_highestSeen, group.RestoreFloor), group.Acceptor.PromiseInEra(row));
         if (highest.Above(epoch, group.VoterIndex, rounds) is not { } ballot) return false;
         _highestSeen = _ballot = ballot;
         Broadcast(Phase.Preparing, new PaxosPrepare(NewRequest(), key, ballot, row.Accepted), row.Record);
         return true;
     }
+
+    private bool BeginWithValue() => ReadWholeRow() is { } whole && Begin(whole);
 
     private void SendAccept()
     {
@@ -356,6 +361,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     {
         Invariant.Holds(_phase == Phase.Accepting, "Only a majority of accepts chooses a value.");
         Node.ChosenBallots.Add(key, _ballot, Node.Now);
+        group.Proposer.OnChosen(_ballot);
         _failures = 0;
         _timeouts = 0;
 

@@ -14,6 +14,9 @@ internal sealed class PendingOperation(NodeId caller, ConsistentCall? call, Inst
 
     public bool IsBackground => call is null;
 
+    /// <summary>The last era in which the operation may change its key, or none for any.</summary>
+    public Ballot LastEra { get; init; }
+
     /// <summary>The versions that were sent in accepts for this write, any one of which may still be chosen.</summary>
     public Sibling[]? Attempts { get; set; }
 
@@ -22,6 +25,9 @@ internal sealed class PendingOperation(NodeId caller, ConsistentCall? call, Inst
 
     /// <inheritdoc cref="ConsistentReply.WasPreempted"/>
     public bool WasPreempted { get; set; }
+
+    /// <summary>Returns whether a ballot is too late for the operation's change.</summary>
+    public bool IsOutdatedAt(Ballot ballot) => !LastEra.IsNone && Eras.Of(ballot) > LastEra;
 
     public void Respond(ConsensusNode node, CallStatus status, Record? record = null, ulong absence = AbsenceStamp.None)
     {

@@ -33,7 +33,7 @@ internal static class Proposal
         // A write that another proposer has adopted is not applied again, even if the key has been locked since. No
         // other may follow it in this round, because that would overwrite the evidence.
         var (changer, written) = FindAdopted(queue, ConsistentRow.LastWriteOf(latest, self));
-        if (changer is null && record.Intent is null && FindChange(queue, record, current, changes) is { } next)
+        if (changer is null && record.Intent is null && FindChange(queue, record, current, changes, ballot) is { } next)
         {
             var operation = next.Operation;
             var expiresAt = operation.Ttl is { } ttl ? (now + ttl).Microseconds : 0;
@@ -56,7 +56,7 @@ internal static class Proposal
             {
                 (true, OperationKind.Write) => (CallStatus.Done, ConsistentRow.RecordOf(written! with { Value = null })),
                 (true, OperationKind.Swap) => (CallStatus.Done, record),
-                _ => ResultOf(pending.Operation, record, current),
+                _ => ResultOf(pending.Operation, record, current) ?? RejectIfOutdated(pending, ballot),
             };
         }
 
@@ -130,12 +130,16 @@ internal static class Proposal
             operation.Kind == OperationKind.Swap ? record : Record.Empty);
     }
 
+    private static (CallStatus, Record)? RejectIfOutdated(PendingOperation pending, Ballot ballot) =>
+        pending.IsOutdatedAt(ballot) ? (CallStatus.EraEnded, ConsistentRow.Vacancy(Eras.Of(ballot))) : null;
+
     private static PendingOperation? FindChange(
-        List<PendingOperation> queue, Record record, Sibling? current, ImmutableArray<CapturedChange> changes)
+        List<PendingOperation> queue, Record record, Sibling? current, ImmutableArray<CapturedChange> changes,
+        Ballot ballot)
     {
         foreach (var pending in queue)
             if (pending.Operation is { IsChange: true } operation && operation.IsSatisfiedBy(current, record)
-                && !changes.Blocks(operation)) return pending;
+                && !changes.Blocks(operation) && !pending.IsOutdatedAt(ballot)) return pending;
         return null;
     }
 

@@ -9,6 +9,9 @@ internal sealed class Proposer(ConsensusNode node, ConsensusGroup group)
     private TimeSpan _phaseTime;
     private bool _isSlow;
 
+    // The latest era that a majority is known to have begun.
+    private Ballot _era;
+
     /// <summary>The lower bound on the timeout of a prepare or accept: twice the time that the last one took.</summary>
     /// <remarks>
     /// A <see cref="KeyProposer"/> lasts only while its key is busy. If its timeouts grew from the start for each
@@ -34,6 +37,13 @@ internal sealed class Proposer(ConsensusNode node, ConsensusGroup group)
         if (elapsed > _phaseTime) _phaseTime = elapsed;
     }
 
+    /// <summary>Notes a ballot that a majority has accepted.</summary>
+    public void OnChosen(Ballot ballot)
+    {
+        // The voters of the previous release accept a ballot without beginning its era.
+        if (node.View.WireLevel >= Eras.Level) _era = Ballot.Max(_era, Eras.Of(ballot));
+    }
+
     public bool IsBusyWith(Key key) => _busyKeys.ContainsKey(key);
 
     /// <summary>Starts a client's operation. A read first tries to complete without a Paxos round.</summary>
@@ -43,7 +53,10 @@ internal sealed class Proposer(ConsensusNode node, ConsensusGroup group)
 
         // Competing publishers repeat each other's clears, which a read can confirm.
         var needsRound = kind == OperationKind.Clear ? node.Unpublished.Contains(key) : kind >= OperationKind.Write;
-        if (kind == OperationKind.Range) new RangeRead(node, group, key, pending).Start();
+        if (pending.Operation is { Kind: OperationKind.NextEra } or { Kind: OperationKind.Range, Era.IsNone: false })
+            new EraRound(node, group, key, pending).Start();
+        else if (pending.IsOutdatedAt(_era)) pending.Respond(node, CallStatus.EraEnded, ConsistentRow.Vacancy(_era));
+        else if (kind == OperationKind.Range) new RangeRead(node, group, key, pending).Start();
         else if (kind == OperationKind.Bulk) new BulkProposer(node, group, key, pending).Start();
         else if (pending.Operation is { IsWrite: true, Capture.Log: var log } && node.Unpublished.IsFull(key, log))
             pending.Respond(node, CallStatus.Backlogged);

@@ -253,7 +253,8 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
             if (read is { HasContent: false } row)
             {
                 if (!row.Exists) Forget(key);
-                else if (mayReap) batch.Add(new Tombstone(key, row.Accepted));
+                else if (mayReap && group.AllowsReaping(row)) batch.Add(new Tombstone(key, row.Accepted));
+                else if (mayReap) nextDue = Supersede(key, nextDue);
                 continue;
             }
 
@@ -262,6 +263,13 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
         }
 
         return batch.DrainToImmutable();
+    }
+
+    // The round ends any write under the row's promise, and leaves a tombstone that may be reaped.
+    private Instant Supersede(Key key, Instant nextDue)
+    {
+        if (Node.MayStartBackgroundRound) group.Proposer.Refresh(key);
+        return Instant.Min(nextDue, Node.Now);
     }
 
     private void RescanIfOverflowed()

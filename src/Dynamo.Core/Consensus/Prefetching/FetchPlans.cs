@@ -8,7 +8,8 @@ internal static class FetchPlans
     /// <summary>Returns the one row that a message's step reads, or null.</summary>
     public static (Key Key, bool NeedsValue)? RowOf(Message message) => message switch
     {
-        ConsistentCall { Operation.Kind: not (OperationKind.Range or OperationKind.Bulk) } call => (call.Key, true),
+        ConsistentCall { Operation.Kind: OperationKind.Range or OperationKind.Bulk or OperationKind.NextEra } => null,
+        ConsistentCall call => (call.Key, true),
         PaxosRead read => (read.Key, false),
         PaxosAccept accept => (accept.Key, false),
         PaxosPrepare prepare => (prepare.Key, true),

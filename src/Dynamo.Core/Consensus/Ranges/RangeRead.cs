@@ -7,6 +7,8 @@ namespace Dynamo.Core.Consensus;
 /// Any majority of the voters has a row for each key whose value was chosen in this epoch. An active voter, or enough
 /// sources, have those of earlier epochs. The union of their keys therefore misses none. A row is returned if
 /// <see cref="QuorumRead"/> would return it. The coordinator reads every other key.
+/// A conclusive read follows an <see cref="EraRound"/>. It returns a row of an earlier era only if every voter has it
+/// and can accept no other, because a write that only a minority has accepted could still take effect.
 /// </remarks>
 internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key scope, PendingOperation pending)
     : ConsensusTask(node)
@@ -30,6 +32,13 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
     private VoteCount _votes;
     private (NodeId Voter, Instant At) _latestQuery;
     private bool _wantsEveryVoter, _wasQueued;
+
+    /// <summary>Whether every voter has begun the era of a conclusive read.</summary>
+    public bool IsEraUnanimous { get; init; }
+
+    // A voter that is syncing may yet copy a row that no active voter has.
+    private bool AreOldRowsFinal => IsEraUnanimous && _isActive && _votes.IsUnanimous
+        && _replies.TrueForAll(static reply => reply.Coverage == RowCoverage.Complete);
 
     // A reader that is not active is a source itself.
     private bool CoversEarlierEpochs =>
@@ -98,6 +107,14 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
 
     public override void OnTimer()
     {
+        // A round for each row would cost more than waiting for a busy voter.
+        var limit = _latestQuery.At + Node.TimeoutFor(_configuration);
+        if (_wantsEveryVoter && IsEraUnanimous && Node.Now < limit)
+        {
+            WakeAt(limit);
+            return;
+        }
+
         _wantsEveryVoter = false;
         if (_votes.HasMajority && CoversEarlierEpochs) Complete();
         else if (Node.Now >= pending.Deadline) Fail();
@@ -123,8 +140,8 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
         _wasQueued = Node.HasPendingWrites;
 
         // Without an unresponsive voter, the rows of earlier epochs are left to the coordinator's single reads.
-        _wantsEveryVoter = page.Rows.Exists(row => NeedsEveryVoter(row.Row))
-            && !_configuration.Voters.Any(voter => Node.IsSuspect(voter.Node));
+        _wantsEveryVoter = IsEraUnanimous || (page.Rows.Exists(row => NeedsEveryVoter(row.Row))
+            && !_configuration.Voters.Any(voter => Node.IsSuspect(voter.Node)));
         var range = pending.Operation.Range!;
         if (!page.IsLast) range = range.Through(scope.PlaceOf(page.LastKey!));
         _check = new RangeCheck(NewRequest(), scope, _configuration.Epoch, range, page.Rows.Count, digest);
@@ -210,6 +227,7 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
             .ConvertAll(static reply => reply.Rows.ToDictionary(static row => row.Key, static row => row.Accepted));
         var candidates = lists.Count == 0 ? _page.Rows : WithMissingKeys(lists, direction);
         var rows = ImmutableArray.CreateBuilder<RangeRow>(candidates.Count);
+        var areOldRowsFinal = AreOldRowsFinal;
         foreach (var (key, row) in candidates)
         {
             if (last is not null && direction * key.CompareTo(last) > 0) break;
@@ -221,6 +239,7 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
             // Unless the reader is active, a single source may be the only node with a chosen value.
             if (row.Accepted.IsNone && !_isActive) needed = 1 + _replies.Count;
             var isChosen = agreeing >= needed && row.Accepted != RangeScan.Unsynced;
+            if (row.Accepted < pending.Operation.Era) isChosen &= areOldRowsFinal && agreeing == 1 + _replies.Count;
             if (!isChosen || !row.IsReadableAt(Node.Now, Node.View)) rows.Add(new RangeRow(key, Record.Empty));
             else if (row.HasContent) rows.Add(new RangeRow(key, row.Record));
         }

@@ -29,6 +29,12 @@ internal abstract class InFlightPage(
     /// <summary>The number of items that the page still has room for.</summary>
     protected int Room => ItemBytes >= RangeReadRequest.PageBytes ? 0 : limit - Items.Count;
 
+    /// <summary>Whether to end the page at the next opportunity, because its time might not suffice.</summary>
+    protected virtual bool IsLate => false;
+
+    /// <summary>Returns the era that a conclusive scan begins in a key's partition, or none for other reads.</summary>
+    protected virtual Ballot EraOf(Key key) => default;
+
     /// <summary>Requests the first rows of a range, as many as the page has room for.</summary>
     protected void Scan(Key scope, SortRange range, Action<CallResult> then)
     {
@@ -54,7 +60,7 @@ internal abstract class InFlightPage(
         Add([.. page.Rows], next: 0, firstUnread: 0, used =>
         {
             if (used < page.Rows.Length) then(scope.PlaceOf(page.Rows[used - 1].Key).ToArray());
-            else if (page.ContinueAfter is not { } last || Room == 0 || _repeatedScans == MaxRepeatedScans)
+            else if (page.ContinueAfter is not { } last || Room == 0 || IsLate || _repeatedScans == MaxRepeatedScans)
                 then(page.ContinueAfter);
             else ScanAgain(scope, range.After(last.Span), then);
         });
@@ -78,9 +84,16 @@ internal abstract class InFlightPage(
 
     private static bool IsDoubtful(RangeRow row) => row.Record is { IsEmpty: true } or { Intent: not null };
 
-    private void Scan(Key scope, SortRange range, int rows, Action<CallResult> then) => Call(
-        scope, new ConsistentOperation(OperationKind.Range) { Range = range, Limit = Math.Min(rows, RangeRead.MaxRows) },
-        then);
+    private void Scan(Key scope, SortRange range, int rows, Action<CallResult> then)
+    {
+        var read = new ConsistentOperation(OperationKind.Range)
+        {
+            Range = range,
+            Limit = Math.Min(rows, RangeRead.MaxRows),
+            Era = EraOf(scope),
+        };
+        Call(scope, read, then);
+    }
 
     // The scan is longer than the page needs, to get past the tombstones that may have left it short.
     private void ScanAgain(Key scope, SortRange rest, Action<ReadOnlyMemory<byte>?> then)
@@ -96,6 +109,7 @@ internal abstract class InFlightPage(
         {
             if (next >= firstUnread && IsDoubtful(rows[next]))
             {
+                if (next > 0 && IsLate) break;
                 ReadDoubtful(rows, next, then);
                 return;
             }
@@ -128,7 +142,33 @@ internal abstract class InFlightPage(
 
     private void Read(RangeRow row, Action<CallResult> then)
     {
-        if (row.Record.IsEmpty) this.ReadCommitted(row.Key, ConsistentOperation.Read, then);
-        else this.Interpret(row.Key, new CallResult(CallStatus.Done, row.Record), then);
+        // Only a round ends a write that a minority has accepted.
+        var era = EraOf(row.Key);
+        var read = era.IsNone ? ConsistentOperation.Read : ConsistentOperation.ReadVersion;
+        if (row.Record.IsEmpty) Call(row.Key, read, result => Conclude(row.Key, era, result, then));
+        else Conclude(row.Key, era, new CallResult(CallStatus.Done, row.Record), then);
+    }
+
+    // A transaction that has locked the key before the era must not commit behind the scan.
+    private void Conclude(Key key, Ballot era, CallResult read, Action<CallResult> then)
+    {
+        if (read.Record.Intent is not { Next: not null, RecordKey: { } recordKey } intent || intent.Id >= era.Value)
+        {
+            this.Interpret(key, read, then);
+            return;
+        }
+
+        Call(recordKey, ConsistentOperation.Read, record =>
+        {
+            if (record.Failure is null && intent.StateIn(key, record.Record) == IntentState.Pending)
+                Call(recordKey, TransactionRecord.Of(record.Record)!.Abort(), OnDecided);
+            else OnDecided(record);
+        });
+
+        void OnDecided(CallResult record)
+        {
+            if (record.Failure is not null) then(record);
+            else this.Interpret(key, read, then);
+        }
     }
 }

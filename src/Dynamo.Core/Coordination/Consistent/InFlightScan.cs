@@ -4,7 +4,10 @@ using Dynamo.Core.Consensus;
 namespace Dynamo.Core.Coordination;
 
 /// <summary>The coordinator of a scan, which reads one range per ring partition, several at a time.</summary>
-/// <remarks>After one empty partition, an <see cref="OccupancyPoll"/> lets it skip the other empty ones.</remarks>
+/// <remarks>
+/// After one empty partition, an <see cref="OccupancyPoll"/> lets it skip the other empty ones. A conclusive scan skips
+/// none, because it must begin an era in each.
+/// </remarks>
 internal sealed class InFlightScan(CoordinatingNode node, RequestOrigin origin, ScanRequest request)
     : InFlightPage(node, origin, "scan", request.Timeout, request.Limit)
 {
@@ -19,6 +22,7 @@ internal sealed class InFlightScan(CoordinatingNode node, RequestOrigin origin, 
     private int _completed;
     private PollState _poll;
     private bool[] _isSkipped = [];
+    private ImmutableSortedDictionary<int, Ballot>? _eras = request.Eras;
 
     private enum PollState
     {
@@ -46,6 +50,11 @@ internal sealed class InFlightScan(CoordinatingNode node, RequestOrigin origin, 
 
     protected override bool OmitsContexts => request.OmitsContexts;
 
+    // While a voter is down, each row of a conclusive scan may take a round.
+    protected override bool IsLate => _eras is not null && Now > Origin.At + ((RequestDeadline - Origin.At) / 3);
+
+    protected override Ballot EraOf(Key key) => _eras?[Node.View!.Ring.PartitionOf(key).Index] ?? default;
+
     protected override void Begin() => ScanBatch(1);
 
     private void ScanBatch(int size)
@@ -53,11 +62,32 @@ internal sealed class InFlightScan(CoordinatingNode node, RequestOrigin origin, 
         var partitions = new List<int>(size);
         for (var next = _next; next < _end && partitions.Count < size; next = SkipEmpty(next + 1)) partitions.Add(next);
         var scans = new (int Partition, CallResult Result)[partitions.Count];
-        ParallelSteps.Run(scans.Length, (i, done) => Scan(ScopeOf(partitions[i]), RangeOf(partitions[i]), scanned =>
+        ParallelSteps.Run(scans.Length, (i, done) => ScanPartition(partitions[i], scanned =>
         {
             scans[i] = (partitions[i], scanned);
             done(null);
         }), _ => FillFrom(scans, 0));
+    }
+
+    private void ScanPartition(int partition, Action<CallResult> then)
+    {
+        if (_eras?.ContainsKey(partition) != false)
+        {
+            Scan(ScopeOf(partition), RangeOf(partition), then);
+            return;
+        }
+
+        Call(ScopeOf(partition), ConsistentOperation.NextEra, next =>
+        {
+            if (next.Failure is not null)
+            {
+                then(next);
+                return;
+            }
+
+            _eras = _eras.SetItem(partition, new Ballot(ConsistentRow.VersionOf(next.Record)));
+            ScanPartition(partition, then);
+        });
     }
 
     // A failed scan fails the request only once it is reached, because the page may be full before that.
@@ -66,8 +96,8 @@ internal sealed class InFlightScan(CoordinatingNode node, RequestOrigin origin, 
         var (partition, scanned) = scans[index];
         Invariant.Holds(partition == _next, "A scan passes a partition only if it has read it or found it empty.");
         var range = RangeOf(partition);
-        if (_poll == PollState.Unneeded && range.From.IsEmpty && scanned.Rows is { Rows.IsEmpty: true })
-            _poll = PollState.Due;
+        if (_poll == PollState.Unneeded && _eras is null && range.From.IsEmpty
+            && scanned.Rows is { Rows.IsEmpty: true }) _poll = PollState.Due;
         Fill(ScopeOf(partition), range, scanned, last =>
         {
             if (last is { } name)
@@ -112,7 +142,7 @@ internal sealed class InFlightScan(CoordinatingNode node, RequestOrigin origin, 
     private bool TryAdvanceTo(int partition)
     {
         _next = SkipEmpty(partition);
-        if (_next < _end && Room > 0) return true;
+        if (_next < _end && Room > 0 && !IsLate) return true;
         End(_next > request.Last.Index ? null : new ScanCursor(new PartitionId(_next)));
         return false;
     }
@@ -146,5 +176,5 @@ internal sealed class InFlightScan(CoordinatingNode node, RequestOrigin origin, 
         ? SortRange.All.After(request.From.After.Span)
         : SortRange.All;
 
-    private void End(ScanCursor? next) => Result = new ScanPage(Items.DrainToImmutable(), next);
+    private void End(ScanCursor? next) => Result = new ScanPage(Items.DrainToImmutable(), next) { Eras = _eras };
 }

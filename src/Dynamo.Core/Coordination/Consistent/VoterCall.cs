@@ -35,7 +35,7 @@ internal sealed class VoterCall(
     private ConsistentOperation? _sent;
     private Instant _sentAt, _retryAt = Instant.Never, _probeAt = Instant.Never;
     private int _passes, _owners, _reachableOwners;
-    private bool _mayReachMajority, _skipsRetiring;
+    private bool _mayReachMajority, _skipsRetiring, _hasOwnEra;
     private NodeId _untrustedClock;
 
     private enum State
@@ -94,6 +94,7 @@ internal sealed class VoterCall(
     public void StartPass()
     {
         var view = Node.View!;
+        if (!_hasOwnEra && operation.ItemFor(key) is { } item) SetEra(item);
         var owners = GroupOwners.Of(view, key);
         List<NodeId> reachable = new(owners.Length);
         foreach (var owner in owners)
@@ -159,6 +160,9 @@ internal sealed class VoterCall(
                 _state = State.Queued;
                 _retryAt = Instant.Never;
                 break;
+            case CallStatus.EraEnded:
+                OnEraEnded(new Ballot(ConsistentRow.VersionOf(reply.Record)));
+                break;
             case CallStatus.WrongSession when _state == State.Querying:
                 if (isStopping) CallNext();
                 else Send(from, _sent!);
@@ -210,6 +214,23 @@ internal sealed class VoterCall(
         new(Quorum, Majority, Math.Min(_reachableOwners, Majority - 1), mayTakeEffect);
 
     public override string ToString() => $"{operation.Kind} of {key}: {_state} at {_voter}";
+
+    private void SetEra(Value item)
+    {
+        _hasOwnEra = item.LastEra != 0;
+        operation = _hasOwnEra
+            ? operation.WithItem(item.WithLastEra(0), new Ballot(item.LastEra))
+            : operation.WithItem(item, Node.Eras.Of(Node.View!.Ring.PartitionOf(key)));
+    }
+
+    // Only the caller can tell whether an item with an era of its own has the terms that the next one requires.
+    private void OnEraEnded(Ballot current)
+    {
+        Node.Eras.Learn(Node.View!.Ring.PartitionOf(key), current);
+        _candidates.Clear();
+        if (_hasOwnEra) End(CallResult.Of(new ConditionFailed(KeyExists: true) { Eras = Node.Eras }));
+        else StartPass();
+    }
 
     // Returns the form in which this owner's voter may execute the operation out of turn, or null.
     private ConsistentOperation? LocalAttempt() => operation.Kind switch

@@ -188,6 +188,8 @@ internal sealed class CoordinatingNode(NodeId self, NodeSettings settings, Conte
 
     public ContendedKeys Contended { get; } = new();
 
+    public KnownEras Eras { get; } = new();
+
     public ReapHorizon Reaping { get; } = new();
 
     /// <inheritdoc cref="Coordinator.Open"/>

@@ -15,6 +15,12 @@ internal interface ITableApi
     /// <param name="onRecovered">Receives the new name of each table that a later one of its name had hidden.</param>
     Task<Outcome?> AfterLoss(Action<string> onRecovered);
 
+    /// <summary>Returns the last era for an item's write. Its definition must be read afterwards.</summary>
+    long EraOf(Key key);
+
+    /// <summary>Adopts the eras of a rejected write.</summary>
+    void Learn(KnownEras eras);
+
     /// <summary>Returns the writer of a table's imported items, or null if they are stored as sent.</summary>
     /// <param name="definition">The table's stored definition.</param>
     Func<ItemBatchWrite, Task<Outcome>>? ImporterFor(Value definition);

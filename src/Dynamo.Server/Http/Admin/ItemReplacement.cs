@@ -29,6 +29,7 @@ internal static class ItemReplacement
         var states = await Task.WhenAll(batch.Writes.Select(write => write.Version == 0
             ? Task.FromResult<Outcome?>(null)
             : Read(ctx, write.Key))).ConfigureAwait(false);
+        var writes = batch.Writes.Select(write => InCurrentEra(ctx, write)).ToList();
         var definition = await ReadDefinition(ctx, batch).ConfigureAwait(false);
         if (definition is not Found found)
         {
@@ -38,12 +39,30 @@ internal static class ItemReplacement
             return;
         }
 
-        var capture = batch.Log is { } log ? new Capture(log) : null;
         var import = ctx.Node.TableApi()!.ImporterFor(found.Siblings[0].Value!);
-        var outcomes = await Task.WhenAll(batch.Writes.Zip(
-            states, (write, state) => import?.Invoke(write) ?? Write(ctx, write, state, capture)))
+        var outcomes = await Task.WhenAll(writes.Zip(
+            states, (write, state) => import?.Invoke(write) ?? WriteInAnyEra(ctx, batch, write, state)))
             .ConfigureAwait(false);
         await Respond(ctx, outcomes).ConfigureAwait(false);
+    }
+
+    private static ItemBatchWrite InCurrentEra(HttpRequestContext ctx, ItemBatchWrite write) =>
+        write with { Value = write.Value?.WithLastEra(ctx.Node.TableApi()?.EraOf(write.Key) ?? 0) };
+
+    // The terms suit a later era too, provided that the definition is still current once that era is known.
+    private static async Task<Outcome> WriteInAnyEra(
+        HttpRequestContext ctx, ItemBatch batch, ItemBatchWrite write, Outcome? state)
+    {
+        var capture = batch.Log is { } log ? new Capture(log) : null;
+        while (true)
+        {
+            var outcome = await Write(ctx, write, state, capture).ConfigureAwait(false);
+            if (outcome is not ConditionFailed { Eras: { } eras }) return outcome;
+            ctx.Node.TableApi()!.Learn(eras);
+            write = InCurrentEra(ctx, write);
+            if (await ReadDefinition(ctx, batch).ConfigureAwait(false) is not Found)
+                return new NotReady("The table's definition may have changed during the write.");
+        }
     }
 
     private static async Task<Outcome?> Read(HttpRequestContext ctx, Key key) =>
