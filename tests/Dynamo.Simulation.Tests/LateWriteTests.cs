@@ -160,6 +160,27 @@ public sealed class LateWriteTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    public void A_slow_write_is_indexed_before_it_is_acknowledged(bool isUpgrading) =>
+        Run(isUpgrading ? PendingUpgrade(4) : Of(4), async t =>
+        {
+            await t.Fill(items: 0);
+            var writer = await NonOwner(t);
+            await t.Cluster.Call("PutItem", Source.Put("h00", 1), writer);
+            t.Simulator.ExtraDelay = static message => IsCall(message, Step.Write) ? 2 * Second : 0;
+            var call = t.Cluster.Call("PutItem", Source.Put("h00", Value), writer);
+            await t.Cluster.Delay(Second / 10);
+            t.Simulator.ExtraDelay = static _ => 0;
+            await Backfill(t);
+
+            Assert.False(call.IsCompleted);
+            Assert.True((await call).IsOk);
+            Assert.Equal(Value, Assert.Single(await t.Values(Source.QueryIndex("even"))));
+            return true;
+        }, sweeps: false);
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
     public void Before_the_upgrade_is_finalized_a_pass_or_the_finalization_indexes_a_late_write(bool finalizes) =>
         Run(PendingUpgrade(), async t =>
         {
@@ -201,7 +222,8 @@ public sealed class LateWriteTests
             return (await store.ReadState(table.Id)).Interval;
         }, sweeps: false));
 
-    private static SimulationEnvironment PendingUpgrade() => Of(3) with { FinalizesWithin = TimeSpan.FromMinutes(35) };
+    private static SimulationEnvironment PendingUpgrade(int nodes = 3) =>
+        Of(nodes) with { FinalizesWithin = TimeSpan.FromMinutes(35) };
 
     // The race runs without jobs, and returns the node at which the write may become visible.
     private static void Check(int nodes, string kind, Func<QuietTables, Task<SimulatedNode>> race)

@@ -110,6 +110,9 @@ internal sealed partial record TableDefinition(string Name, string Id, KeyAttrib
     /// <summary>Returns the definition with another id, and so with another bucket.</summary>
     public TableDefinition WithId(string id) => this with { Id = id };
 
+    /// <summary>Returns whether no backfill lies between this definition and another of the same table.</summary>
+    public bool HasTermsOf(TableDefinition other) => LastIndexId == other.LastIndexId && IndexedIn == other.IndexedIn;
+
     public IndexDefinition? FindIndex(string name) => Indexes.FirstOrDefault(index => index.Name == name);
 
     /// <summary>Returns the definition with the same index, identified by its id, in another state.</summary>

@@ -81,8 +81,7 @@ internal sealed class EntryWrites(TableStore store)
 
     private static void CheckCurrent(TableDefinition used, TableDefinition? current)
     {
-        if (current?.Id == used.Id && (current.LastIndexId, current.IndexedIn) != (used.LastIndexId, used.IndexedIn))
-            throw ApiException.Outdated();
+        if (current?.Id == used.Id && !used.HasTermsOf(current)) throw ApiException.Outdated();
     }
 
     private Value? AddEntries(TableDefinition table, Key key, ItemRow? old, Value? value)

@@ -102,7 +102,8 @@ internal sealed record ItemWrite(WriteParameters Parameters, TableDefinition Tab
     public ItemWrite On(TableDefinition table)
     {
         if (table.Id != Table.Id) throw ApiException.ResourceNotFound();
-        return table.SchemaVersion == Table.SchemaVersion ? this : Parameters.On(table);
+        var isSame = table.SchemaVersion == Table.SchemaVersion && table.HasTermsOf(Table);
+        return isSame ? this : Parameters.On(table);
     }
 
     /// <summary>Returns the effect of the write on an item, or on none.</summary>
