@@ -17,6 +17,10 @@ internal struct VoteCount(GroupConfiguration configuration)
 
     public readonly bool IsUnanimous => BitOperations.PopCount(_granted) == configuration.Voters.Length;
 
+    /// <summary>Returns whether a node is a voter that has not granted the request.</summary>
+    public readonly bool Lacks(NodeId voter) =>
+        configuration.IndexOf(voter) is >= 0 and var index && (_granted & (1u << index)) == 0;
+
     /// <summary>Notes that the request was sent to the voter with this index.</summary>
     public void Expect(int voter) => _awaited |= 1u << voter;
 

@@ -27,6 +27,9 @@ internal sealed class TableStore(INodePort node, TimeProvider time)
     /// <summary>The timestamp of this node's latest write of an item, by table id.</summary>
     public ConcurrentDictionary<string, long> WrittenAt { get; } = [];
 
+    /// <summary>The scans of this node's latest backfills, by table id.</summary>
+    public ConcurrentDictionary<string, ConclusiveScan> ConclusiveScans { get; } = [];
+
     public ReplicaSignals Signals => LazyInitializer.EnsureInitialized(ref field, () => new(this));
 
     public PageHints Hints { get; } = new();

@@ -52,7 +52,9 @@ internal sealed class TablePass(TableStore store, Catalog catalog)
         return new Pass(table, state, await task.Read())
         {
             IsBackfill = isBackfill,
-            Reader = isBackfill && ConclusiveScan.IsNeeded(table, store.Node.View()) ? new(store) : null,
+            Reader = isBackfill && ConclusiveScan.IsNeeded(table, store.Node.View())
+                ? ConclusiveScan.For(store, table)
+                : null,
             IsAwaited = isBackfill || (EntriesOf is null && table.Builds.Any(IsFilling)),
         };
     }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Dynamo.Core.Consensus;
 using Dynamo.Testing;
 using static Dynamo.Core.Tests.Transactions;
@@ -8,6 +9,8 @@ public class BucketScanTests
 {
     private const int Partitions = 8;
     private static readonly string Bucket = SortedBucket.Name(ConsistentCluster.Type, "b");
+    private static readonly ImmutableSortedDictionary<int, Ballot> NoEras =
+        ImmutableSortedDictionary<int, Ballot>.Empty;
 
     [Fact]
     public void Pages_return_the_items_of_their_partitions_in_order_for_random_limits_and_nodes()
@@ -51,6 +54,36 @@ public class BucketScanTests
 
         Assert.Equal(keys.Except([keys[20]]), items.Select(static item => item.Key));
         Assert.All(items, static item => Assert.Equal(["new"], VirtualCluster.Texts(item.Found)));
+    }
+
+    [Theory]
+    [InlineData(1, 2)]
+    [InlineData(2, 1)]
+    public void A_conclusive_scan_does_not_count_a_voter_that_has_missed_its_era(int promised, int missing)
+    {
+        var c = new ConsistentCluster();
+        var (key, owners) = (Item(1), c.Cluster.Owners(Item(1)));
+        var epoch = c.ReportAt(owners[0], new PartitionId(PartitionOf(key)))!.Configuration.Epoch;
+        var prepare = new PaxosPrepare(default, key, Ballot.Of(epoch, round: 1, promised), default);
+        c.Cluster.DeliverAsSent(owners[promised], owners[promised], prepare);
+        c.Cluster.Wire = (_, to, message) => to != owners[missing] || message is not EraVote;
+        var scan = Request(PartitionOf(key), PartitionOf(key), limit: 10);
+
+        Assert.IsType<ScanPage>(c.Cluster.Execute(owners[0], scan with { Eras = NoEras }));
+
+        Assert.True(c.RowAt(owners[0], key).Accepted > prepare.Ballot);
+    }
+
+    [Fact]
+    public void A_conclusive_scan_returns_the_eras_that_it_has_begun_before_a_partition_fails()
+    {
+        var c = new ConsistentCluster();
+        c.Cluster.Wire = static (_, _, message) => message is not EraVote vote || PartitionOf(vote.Scope) != 2;
+
+        var page = c.Expect<ScanPage>(Request(0, Partitions - 1, limit: 10) with { Eras = NoEras });
+
+        Assert.Equal(2, page.Next?.Partition.Index);
+        Assert.True(page.Eras!.ContainsKey(0) && page.Eras.ContainsKey(1));
     }
 
     [Fact]

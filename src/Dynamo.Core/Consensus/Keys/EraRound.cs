@@ -19,6 +19,9 @@ internal sealed class EraRound(ConsensusNode node, ConsensusGroup group, Key sco
     private bool AwaitsEveryVoter =>
         !IsQuery && _votes.IsWaiting && !_votes.HasRejection && _configuration.Nodes.All(Node.IsFit);
 
+    // The reader counts its own rows.
+    private bool HasQuorum => _votes.HasMajority && (IsQuery || !_votes.Lacks(Node.Self));
+
     public void Start()
     {
         if (!group.VotesIn(_configuration.Epoch))
@@ -40,7 +43,7 @@ internal sealed class EraRound(ConsensusNode node, ConsensusGroup group, Key sco
 
     public override void OnTimer()
     {
-        if (_votes.HasMajority) Complete();
+        if (HasQuorum) Complete();
         else Start();
     }
 
@@ -48,8 +51,9 @@ internal sealed class EraRound(ConsensusNode node, ConsensusGroup group, Key sco
     {
         if (response is not PaxosReply reply || !_votes.Add(from, reply.Vote == Vote.Granted)) return;
         _highest = Ballot.Max(_highest, reply.Promised);
-        if (_votes.HasMajority && !AwaitsEveryVoter) Complete();
+        if (HasQuorum && !AwaitsEveryVoter) Complete();
         else if (!_votes.MayReachMajority) Fail(CallStatus.NoQuorum);
+        else if (!IsQuery && from == Node.Self && reply.Vote != Vote.Granted) Fail(CallStatus.NotVoter);
     }
 
     private void Complete()
@@ -57,7 +61,7 @@ internal sealed class EraRound(ConsensusNode node, ConsensusGroup group, Key sco
         Stop();
         if (IsQuery) pending.Respond(Node, CallStatus.Done, ConsistentRow.Vacancy(Eras.After(_highest)));
         else if (!group.VotesIn(_configuration.Epoch)) Fail(CallStatus.NotVoter);
-        else new RangeRead(Node, group, scope, pending) { IsEraUnanimous = _votes.IsUnanimous }.Start();
+        else new RangeRead(Node, group, scope, pending) { EraVotes = _votes }.Start();
     }
 
     private void Fail(CallStatus rejection)

@@ -31,8 +31,8 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
     // The start of the latest prefetch. Rows that have become due since then wait for the next batch.
     private Instant _plannedAt = Instant.Never;
 
-    // Whether expired values are waiting because the node has reached its limit of background rounds.
-    private bool _hasExpiryBacklog;
+    // Whether rows are waiting because the node has reached its limit of background rounds.
+    private bool _awaitsRounds;
 
     /// <summary>Whether the table can take another page of tombstones.</summary>
     public bool HasRoom => _dueAt.Count + GroupRows.PageSize <= 2 * MaxTracked;
@@ -60,7 +60,7 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
 
     private TimeSpan Interval => Reaps ? Node.Settings.ReapEvery : NodeSettings.Standard.ReapEvery;
 
-    private TimeSpan NextAttemptDelay => _hasExpiryBacklog ? ExpiryRetryDelay / Node.BackgroundShare() : Interval;
+    private TimeSpan NextAttemptDelay => _awaitsRounds ? ExpiryRetryDelay / Node.BackgroundShare() : Interval;
 
     /// <summary>Notes that a row was written or removed.</summary>
     public void Track(Key key, ConsistentRow row)
@@ -133,7 +133,7 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
         {
             RescanIfOverflowed();
             WakeAt(Instant.Min(nextDue, RescanAt > Node.Now ? RescanAt : Instant.Never) + Interval);
-            if (_hasExpiryBacklog) WakeAfter(Node.Jitter(NextAttemptDelay));
+            if (_awaitsRounds) WakeAfter(Node.Jitter(NextAttemptDelay));
             return;
         }
 
@@ -222,11 +222,11 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
     private ImmutableArray<Tombstone> CollectDue(out Instant nextDue)
     {
         var (now, batch) = (Node.Now, ImmutableArray.CreateBuilder<Tombstone>());
-        var mayReap = MayReap;
+        var (mayReap, isSuperseding) = (MayReap, false);
         var dueBy = Instant.Min(now, _plannedAt);
         _plannedAt = Instant.Never;
         nextDue = Instant.Never;
-        _hasExpiryBacklog = false;
+        _awaitsRounds = false;
         if (!Node.ReachesMajority(group.Configuration)) return [];
 
         foreach (var (key, (dueAt, isTombstone)) in _dueAt.ToArray())
@@ -239,12 +239,19 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
 
             if (!isTombstone && !Node.MayStartBackgroundRound)
             {
-                _hasExpiryBacklog = true;
+                _awaitsRounds = true;
                 continue;
             }
 
             // Nothing can be reaped while a voter is down, so reading every tombstone would be in vain.
             if (isTombstone && !mayReap) continue;
+
+            // The rest waits for the rounds that have just started.
+            if (isTombstone && isSuperseding && !Node.MayStartBackgroundRound)
+            {
+                _awaitsRounds = true;
+                continue;
+            }
 
             var read = group.Rows.Read(key, out _, mayOmitValue: true);
             if (!group.IsServing) return [];
@@ -255,6 +262,7 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
                 if (!row.Exists) Forget(key);
                 else if (mayReap && group.AllowsReaping(row)) batch.Add(new Tombstone(key, row.Accepted));
                 else if (mayReap) nextDue = Supersede(key, nextDue);
+                isSuperseding |= row.Exists && !group.AllowsReaping(row);
                 continue;
             }
 

@@ -33,8 +33,10 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
     private (NodeId Voter, Instant At) _latestQuery;
     private bool _wantsEveryVoter, _wasQueued;
 
-    /// <summary>Whether every voter has begun the era of a conclusive read.</summary>
-    public bool IsEraUnanimous { get; init; }
+    /// <summary>The voters that have begun the era of a conclusive read, or null for any other read.</summary>
+    public VoteCount? EraVotes { get; init; }
+
+    private bool IsEraUnanimous => EraVotes is { IsUnanimous: true };
 
     // A voter that is syncing may yet copy a row that no active voter has.
     private bool AreOldRowsFinal => IsEraUnanimous && _isActive && _votes.IsUnanimous
@@ -99,6 +101,9 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
     public override void OnResponse(NodeId from, Message response)
     {
         if (response is not RangeCheckReply reply) return;
+
+        // Such a voter can still promise and accept a write of an earlier era for a key that it does not list.
+        if (EraVotes?.Lacks(from) == true) reply = reply with { Result = RangeCheckResult.Abstained };
         if (!_votes.Add(from, reply.Result != RangeCheckResult.Abstained) && _retired?.Remove(from) != true) return;
         if (from == _latestQuery.Voter) Node.Pages.ResponseTime.Add(_latestQuery.At, Node.Now);
         if (reply.Result != RangeCheckResult.Abstained) _replies.Add(reply);

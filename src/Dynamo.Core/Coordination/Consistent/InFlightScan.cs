@@ -95,6 +95,14 @@ internal sealed class InFlightScan(CoordinatingNode node, RequestOrigin origin, 
     {
         var (partition, scanned) = scans[index];
         Invariant.Holds(partition == _next, "A scan passes a partition only if it has read it or found it empty.");
+
+        // The caller must learn the eras that have begun, or each of its retries would begin more.
+        if (_eras is not null && scanned.Failure is not null && _completed > 0)
+        {
+            End(new ScanCursor(new PartitionId(partition)));
+            return;
+        }
+
         var range = RangeOf(partition);
         if (_poll == PollState.Unneeded && _eras is null && range.From.IsEmpty
             && scanned.Rows is { Rows.IsEmpty: true }) _poll = PollState.Due;
