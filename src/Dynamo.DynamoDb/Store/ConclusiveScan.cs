@@ -33,7 +33,7 @@ internal sealed class ConclusiveScan(TableStore store, TableDefinition table)
     /// <inheritdoc cref="TableStore.Scan"/>
     public async Task<ScanPage> Read(string bucket, ScanCursor from, PartitionId? through)
     {
-        var page = await store.Scan(bucket, from, through: through, eras: _eras);
+        var page = await store.Scan(bucket, from, through: through, eras: _eras).ConfigureAwait(false);
         ImmutableInterlocked.Update(ref _eras, eras => eras.SetItems(page.Eras ?? eras));
         return page;
     }
