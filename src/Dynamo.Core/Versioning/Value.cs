@@ -35,14 +35,18 @@ public sealed class Value : IEquatable<Value>
     /// <remarks>The coordinator removes it, so it is never stored. It is not compared either.</remarks>
     internal long LastEra { get; private init; }
 
-    /// <summary>Returns a copy with another <see cref="LastEra"/>.</summary>
-    internal Value WithLastEra(long era) => new()
+    /// <summary>Tests whether the item's terms also suit a later era of its key. It must not block.</summary>
+    internal Func<Key, long, bool>? SuitsEra { get; private init; }
+
+    /// <summary>Returns a copy with another <see cref="LastEra"/> and <see cref="SuitsEra"/>.</summary>
+    internal Value WithLastEra(long era, Func<Key, long, bool>? suitsEra = null) => new()
     {
         Body = Body,
         ContentType = ContentType,
         ContentEncoding = ContentEncoding,
         Metadata = Metadata,
         LastEra = era,
+        SuitsEra = suitsEra,
     };
 
     /// <summary>Returns a copy with the given terms in a secondary index field, replacing its previous terms.</summary>

@@ -61,6 +61,9 @@ internal sealed partial class Catalog
     public ValueTask<TableDefinition?> TryGet(string name) =>
         _renewal.Get(name) is { } renewed ? new(renewed) : _cache.Get(name);
 
+    /// <summary>Returns a table's cached definition, or null if none is valid. It starts no read.</summary>
+    public TableDefinition? Peek(string name) => _renewal.Peek(name) ?? _cache.Peek(name);
+
     /// <summary>Returns a table and one of its indexes; throws unless the index can be read.</summary>
     public async ValueTask<(TableDefinition Table, IndexDefinition Index)> Get(
         string name, string indexName, bool errorNamesIndex = true)

@@ -37,6 +37,10 @@ internal sealed class CatalogCache(
         return new(entry.Table);
     }
 
+    /// <inheritdoc cref="Catalog.Peek"/>
+    public TableDefinition? Peek(string name) =>
+        _entries.TryGetValue(name, out var entry) && IsUsable(entry.ReadAt, Now(name)) ? entry.Table : null;
+
     /// <summary>Works like <see cref="Get"/>, but always reads the definition.</summary>
     public async Task<TableDefinition?> Reload(string name)
     {

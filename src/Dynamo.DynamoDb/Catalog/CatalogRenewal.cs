@@ -55,6 +55,12 @@ internal sealed class CatalogRenewal(
         return table;
     }
 
+    /// <inheritdoc cref="Catalog.Peek"/>
+    public TableDefinition? Peek(string name)
+    {
+        lock (_lock) return Confirm(name, clock.GetTimestamp());
+    }
+
     /// <summary>Remembers a definition that has just been read.</summary>
     /// <param name="table">The definition.</param>
     /// <param name="version">Its version.</param>

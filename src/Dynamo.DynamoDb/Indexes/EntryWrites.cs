@@ -13,6 +13,7 @@ internal sealed class EntryWrites(TableStore store)
     // The definitions of the items that have a last era.
     private TableDefinition? _table;
     private List<TableDefinition>? _otherTables;
+    private Catalog? _catalog;
 
     /// <summary>Replaces an item and its entries in the background. Returns false if the item has changed.</summary>
     /// <remarks>A value with new attributes needs a <see cref="Value.LastEra"/>, and fails after that era.</remarks>
@@ -52,7 +53,7 @@ internal sealed class EntryWrites(TableStore store)
         if (!ReferenceEquals(_table, table)
             && _otherTables?.Contains(table, ReferenceEqualityComparer.Instance) != true)
             (_otherTables ??= []).Add(table);
-        return item.WithLastEra(store.EraOf(key));
+        return item.WithLastEra(store.EraOf(key), SuitsEra);
     }
 
     /// <summary>Stores the new entries, for a client's call or, if that is null, in the background.</summary>
@@ -61,6 +62,8 @@ internal sealed class EntryWrites(TableStore store)
     /// </exception>
     public async ValueTask Put(ApiCall? call)
     {
+        _catalog = call?.Catalog;
+
         // A definition that is valid after an era was read has the indexes of every backfill up to that era.
         if (_table is not null) CheckCurrent(_table, await call!.Catalog.TryGet(_table.Name).ConfigureAwait(false));
         for (var i = 0; i < _otherTables?.Count; i++)
@@ -82,6 +85,16 @@ internal sealed class EntryWrites(TableStore store)
     private static void CheckCurrent(TableDefinition used, TableDefinition? current)
     {
         if (current?.Id == used.Id && !used.HasTermsOf(current)) throw ApiException.Outdated();
+    }
+
+    // The coordinator calls this, so it cannot wait for a definition that has expired.
+    private bool SuitsEra(Key key, long era)
+    {
+        store.Learn(key, era);
+        return IsCurrent(_table!) && _otherTables?.TrueForAll(IsCurrent) != false;
+
+        bool IsCurrent(TableDefinition used) =>
+            _catalog?.Peek(used.Name) is { } current && current.Id == used.Id && used.HasTermsOf(current);
     }
 
     private Value? AddEntries(TableDefinition table, Key key, ItemRow? old, Value? value)

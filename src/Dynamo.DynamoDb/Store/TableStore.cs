@@ -76,6 +76,9 @@ internal sealed class TableStore(INodePort node, TimeProvider time)
     /// <remarks>A backfill begins a later era only once no cache has a definition without its index.</remarks>
     public long EraOf(Key key) => Eras.Of(node.Ring.PartitionOf(key)).Value;
 
+    /// <summary>Notes a key's era. Only the coordinator may call it.</summary>
+    public void Learn(Key key, long era) => Eras.Learn(node.Ring.PartitionOf(key), new Ballot(era));
+
     /// <summary>Adopts the eras of a rejected write, if it has any.</summary>
     public void Learn(KnownEras? eras)
     {

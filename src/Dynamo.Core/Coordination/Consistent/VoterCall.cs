@@ -37,6 +37,7 @@ internal sealed class VoterCall(
     private int _passes, _owners, _reachableOwners;
     private bool _mayReachMajority, _skipsRetiring, _hasOwnEra;
     private NodeId _untrustedClock;
+    private Func<Key, long, bool>? _suitsEra;
 
     private enum State
     {
@@ -218,6 +219,7 @@ internal sealed class VoterCall(
     private void SetEra(Value item)
     {
         _hasOwnEra = item.LastEra != 0;
+        _suitsEra = item.SuitsEra;
         operation = _hasOwnEra
             ? operation.WithItem(item.WithLastEra(0), new Ballot(item.LastEra))
             : operation.WithItem(item, Node.Eras.Of(Node.View!.Ring.PartitionOf(key)));
@@ -228,8 +230,15 @@ internal sealed class VoterCall(
     {
         Node.Eras.Learn(Node.View!.Ring.PartitionOf(key), current);
         _candidates.Clear();
-        if (_hasOwnEra) End(CallResult.Of(new ConditionFailed(KeyExists: true) { Eras = Node.Eras }));
-        else StartPass();
+        if (_hasOwnEra && _suitsEra?.Invoke(key, current.Value) != true)
+        {
+            End(CallResult.Of(new ConditionFailed(KeyExists: true) { Eras = Node.Eras }));
+            return;
+        }
+
+        // A transaction would otherwise have to release its other locks, and start again.
+        if (current > operation.Era) operation = operation with { Era = current };
+        StartPass();
     }
 
     // Returns the form in which this owner's voter may execute the operation out of turn, or null.
