@@ -532,7 +532,8 @@ internal sealed partial class Simulator
 
     private void Transmit(int from, int to, Message message)
     {
-        foreach (var part in VoteBatcher.PartsOf(message)) Invariants?.Messages.OnTransmit(_nodes[from], _nodes[to], part);
+        foreach (var part in VoteBatcher.PartsOf(message))
+            Invariants?.Messages.OnTransmit(_nodes[from], _nodes[to], part);
         var (copies, first, second) = Network.Route(from, to);
         if (copies == 0) return;
         // Encode once when sending; each copy is decoded separately on arrival.

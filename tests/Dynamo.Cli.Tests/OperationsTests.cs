@@ -69,7 +69,8 @@ public sealed class OperationsTests : IAsyncLifetime
         _node.On("POST /admin/backup", 202, running).OnEach("GET /admin/backup", running, failed);
         var run = await _node.Run("backup", "node1", "--to", "/b", "--rate", "3");
         Assert.Equal((1, "The backup to /b failed: the disk is full.\n"), (run.ExitCode, run.Error));
-        Assert.Equal("""{"folder":"/b","rate":3145728}""", _node.Requests.Single(static r => r.Method == "POST").Text);
+        var posts = _node.Requests.Where(static r => r.Method == "POST").Select(static r => r.Text);
+        Assert.Equal(["{}", """{"folder":"/b","rate":3145728}"""], posts);
     }
 
     [Fact]

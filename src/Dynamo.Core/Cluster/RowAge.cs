@@ -1,11 +1,11 @@
 namespace Dynamo.Core.Contracts;
 
-/// <summary>The position of a node's rows in their group's history, by which a merge ignores outdated backups.</summary>
+/// <summary>The position of a node's rows in their group's history, by which a merge ignores old backups.</summary>
 /// <remarks>
 /// A position is a ballot: round 0 is the start of an epoch, and any other is the number of a removal of tombstones.
 /// Every voter stores that number before it consents, so a removal above a backup's position has followed the backup.
 /// </remarks>
-/// <param name="CompleteThrough">The node has every value that was written before this position and not deleted.</param>
+/// <param name="CompleteThrough">The node has every value from before this position that still exists.</param>
 /// <param name="BackedUpAt">The rows are those of a backup, which has nothing from after this position.</param>
 internal readonly record struct RowAge(Ballot CompleteThrough, Ballot BackedUpAt)
 {

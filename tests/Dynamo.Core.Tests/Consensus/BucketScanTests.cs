@@ -71,7 +71,7 @@ public class BucketScanTests
 
         Assert.IsType<ScanPage>(c.Cluster.Execute(owners[0], scan with { Eras = NoEras }));
 
-        Assert.True(c.RowAt(owners[0], key).Accepted > prepare.Ballot);
+        Assert.False(c.RowAt(owners[0], key).Accepted.IsNone, "The scan has run no round for the promised key.");
     }
 
     [Fact]

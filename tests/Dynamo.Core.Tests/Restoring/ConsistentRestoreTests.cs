@@ -125,9 +125,9 @@ public sealed class ConsistentRestoreTests
         var (first, second, survivor) = (c.Owners[0], c.Owners[1], c.Owners[2]);
         Key[] earlier = [.. Enumerable.Range(0, 40).Select(static i => KeyOf($"e{i}"))];
         foreach (var key in earlier) c.Put(first, "earlier", key);
-        var epoch = c.RowAt(first, earlier[0]).Accepted.Epoch;
+        var high = Ballot.Of(c.RowAt(first, earlier[0]).Accepted.Epoch, round: 1000, voter: 0);
         foreach (var key in Enumerable.Range(0, 40).Select(static i => KeyOf($"p{i}")))
-            c.Cluster.DeliverAsSent(first, survivor, new PaxosPrepare(default, key, Ballot.Of(epoch, 1000, 0), default));
+            c.Cluster.DeliverAsSent(first, survivor, new PaxosPrepare(default, key, high, default));
         c.Run(30);
         c.Cluster.SyncTimes[survivor] = TimeSpan.FromMilliseconds(20);
         PutAll(c, first, "inserted");

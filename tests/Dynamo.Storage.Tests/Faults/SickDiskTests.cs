@@ -33,7 +33,7 @@ public sealed class SickDiskTests
         var (item, waitingBytes) = (StoredBytes(1, new byte[100_000]), 0L);
 
         // A writer that starts late would take many of the writes out of the backlog as its first batch.
-        engine.Enqueue([Put(KeyOf(0), item)], static _ => { });
+        gate.Enqueue(engine, [Put(KeyOf(0), item)], static _ => { });
         gate.AwaitArrival();
 
         for (var i = 0; engine.Backlog < NodeSettings.Standard.MaxStoreBacklog && i < 10_000; i++)

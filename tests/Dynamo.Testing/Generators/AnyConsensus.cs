@@ -69,7 +69,8 @@ internal static class AnyConsensus
         r => new EpochRaise(Group(r).Type, Epoch(r)),
         r => new GroupSurvey(Any.Id(r), Group(r)),
         r => new GroupSurveyReply(
-            Any.Id(r), r.Next(), Any.Many(r, 3, static r => Report(r) with { Age = new(MaybeBallot(r), MaybeBallot(r)) })),
+            Any.Id(r), r.Next(),
+            Any.Many(r, 3, static r => Report(r) with { Age = new(MaybeBallot(r), MaybeBallot(r)) })),
     ];
 
     private static Ballot Ballot(Prng r) => new((long)(r.Next() >> (1 + r.Below(60))));

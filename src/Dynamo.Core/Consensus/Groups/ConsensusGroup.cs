@@ -126,7 +126,7 @@ internal sealed class ConsensusGroup
             var report = SurveyReport;
             if (_node.View.WireLevel < RowAge.Level) return report;
             var isIntact = report.Fault == GroupFault.None && report.Role == Role && report.OffersRows;
-            return report with { Age = State.Age with { CompleteThrough = isIntact ? State.CompleteThrough : default } };
+            return report with { Age = new RowAge(isIntact ? State.CompleteThrough : default, State.Age.BackedUpAt) };
         }
     }
 

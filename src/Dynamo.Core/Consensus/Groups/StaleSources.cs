@@ -12,7 +12,7 @@ internal static class StaleSources
         var hasSurvivor = group.IsLost && latest.Epoch > 0 && (latest.Nodes.Any(group.IsHeldBy) || group.IsRestored);
         List<NodeId> former = hasSurvivor ? [.. replies.Keys.Where(HasFormerRows)] : [];
 
-        // A voter's restored rows may be newer than a survivor's, unless the survivor has seen a later removal or epoch.
+        // A voter's restored rows may be newer than a survivor's, unless that has seen a later removal or epoch.
         List<RowAge> merged = [.. replies.Keys.Except(former).Select(AgeOf)];
         return [.. replies.Keys.Where(member =>
             former.Contains(member) || merged.Exists(age => age.Supersedes(AgeOf(member))))];

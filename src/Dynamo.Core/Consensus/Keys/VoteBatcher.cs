@@ -96,7 +96,7 @@ internal sealed record VoteRequests(ImmutableArray<Message> Requests) : Message
 {
     internal static VoteRequests Read(ref WireReader from) => new(from.List(
         VoteBatcher.MaxRequests, 1,
-        static Message (ref WireReader from) => from.Bool() ? PaxosAccept.Read(ref from) : PaxosPrepare.Read(ref from)));
+        static Message (ref from) => from.Bool() ? PaxosAccept.Read(ref from) : PaxosPrepare.Read(ref from)));
 
     internal override void Write(WireWriter to) => to.List(Requests, static (to, request) =>
     {

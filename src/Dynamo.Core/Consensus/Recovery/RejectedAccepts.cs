@@ -1,6 +1,6 @@
 namespace Dynamo.Core.Consensus;
 
-/// <summary>Brings the rows up to date for which a voter has rejected an accept that the others may have chosen.</summary>
+/// <summary>Updates the rows for which a voter has rejected an accept that the others may have chosen.</summary>
 /// <remarks>
 /// Normally the round that caused the rejection does that. None follows if the voter's ballot floor was higher than the
 /// others', as it is for an insert that meets a removal of tombstones.

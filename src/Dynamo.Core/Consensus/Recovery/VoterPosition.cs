@@ -1,6 +1,6 @@
 namespace Dynamo.Core.Consensus;
 
-/// <summary>Advances a voter's <see cref="RowAge.CompleteThrough"/> to its latest removal once it lacks no write.</summary>
+/// <summary>Advances a voter's <see cref="RowAge.CompleteThrough"/> to a removal once it lacks no write.</summary>
 /// <remarks>
 /// From then on, its rows supersede the earlier backups of the other voters. Until then a merge includes those, which
 /// can bring deleted keys back but loses nothing.

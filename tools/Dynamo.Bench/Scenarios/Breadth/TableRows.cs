@@ -43,7 +43,8 @@ internal static class TableRows
         OfPlain("delete-item-after-put", 1, PutAndDelete),
         .. Sizes("batch-write", [2, 20], static (c, n) => Succeeded(
             c.Call("BatchWriteItem", Plain.Batch(c.NextKeys(n, Plain.PutRequest))), n, "\"PutRequest\"")),
-        .. Sizes("transact-write", [2, 20], static (c, n) => Transact(c, n, $",'ClientRequestToken':'{NewId()}'")),
+        .. Sizes(
+            "transact-write", [2, 20, 100], static (c, n) => Transact(c, n, $",'ClientRequestToken':'{NewId()}'")),
         OfPlain("transact-write-2-no-token", 2, static c => Transact(c, 2, "")),
         OfPlain("partiql-insert", 1, static c => c.Call("ExecuteStatement", Insert()).Wrote()),
         OfPlain("partiql-update", 1, static c => c.Call("ExecuteStatement", UpdateStatement(c.NextKey())).Wrote()),
