@@ -256,7 +256,8 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
     // position. A check with the same number is a duplicate.
     private bool TryConsent(NodeId from, TombstoneCheck check)
     {
-        if (check.Number == group.State.Consent || group.Configuration.Nodes.Any(node.Journal.IsUnreadBy)) return false;
+        if (check.Number == group.State.Consent || group.Position.DelaysRemoval()
+            || group.Configuration.Nodes.Any(node.Journal.IsUnreadBy)) return false;
         if (check.Number < group.State.Consent)
         {
             node.Send(from, new TombstoneCheckRefusal(check.Id, group.State.Consent));

@@ -47,6 +47,9 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
     /// <summary>Whether there are tombstones that did not fit in the table.</summary>
     public bool HasOverflowed => !_overflow.IsEmpty;
 
+    /// <summary>Whether there are so many tombstones that the oldest are reaped early.</summary>
+    public bool HasBacklog => _tombstones > MaxWaiting || HasOverflowed;
+
     /// <summary>The earliest time at which a value expires that did not fit in the table.</summary>
     public Instant RescanAt { get; private set; } = Instant.Never;
 

@@ -12,6 +12,14 @@ internal sealed class VoterPosition(ConsensusNode node, ConsensusGroup group) : 
     private bool MayLackWrites => Node.JournalReader.IsReading || Node.JournalReader.IsBehind(group)
         || group.Comparison.IsBehind || Node.Groups.Lag.ShedVotes.IsOwed || !group.Rejected.IsEmpty;
 
+    /// <summary>Returns whether a removal should wait until the voter has caught up, which it then hurries.</summary>
+    /// <remarks>Keeping the number of tombstones bounded has priority.</remarks>
+    public bool DelaysRemoval()
+    {
+        group.Comparison.Hurry();
+        return MayLackWrites && !group.Reaper.HasBacklog;
+    }
+
     /// <summary>Returns the state to store with a removal.</summary>
     public GroupState After(Ballot removal)
     {
