@@ -101,7 +101,7 @@ internal sealed class DisasterRun
         LoseAndRestore(lost);
 
         // The same disks may fail again before the next backup.
-        if (lost.Count < Nodes.Count && _random.Chance(0.2)) LoseAndRestore(lost);
+        if (lost.Count < Nodes.Count && _random.Chance(0.2) && lost.Count > 0) LoseAndRestore(lost);
         foreach (var key in _keys.Keys.Where(IsConsistent)) Write(key, "fourth");
     }
 
