@@ -80,7 +80,7 @@ public abstract class MultiNodeSpec : TestKitBase, IDisposable
 /// <summary>The signals of one run of a spec.</summary>
 public sealed class TestConductor(string directory)
 {
-    internal const string ExitRequested = "exit", Killed = "killed";
+    internal const string ExitRequested = "exit", Killed = "killed", Failed = "failed";
 
     /// <summary>Asks the test host to kill a role's process. The next barrier waits until it has.</summary>
     public Task Exit(RoleName role, int exitCode)
@@ -94,6 +94,8 @@ public sealed class TestConductor(string directory)
     internal bool HasSignalled(RoleName role, string name) => File.Exists(PathOf(role, name));
 
     internal string Read(RoleName role, string name) => File.ReadAllText(PathOf(role, name));
+
+    internal string FailureOf(RoleName role) => HasSignalled(role, Failed) ? Read(role, Failed) : "its process crashed.";
 
     private string PathOf(RoleName role, string name) =>
         Path.Combine(directory, Uri.EscapeDataString($"{role.Name}.{name}"));

@@ -44,7 +44,8 @@ internal static class RoleProcess
         {
             var mustExit = conductor.HasSignalled(role, TestConductor.ExitRequested);
             if (!mustExit && !process.HasExited) return;
-            if (!mustExit && await process.Exited != 0) Assert.Fail($"{role.Name} failed.\n{string.Join('\n', output)}");
+            if (!mustExit && await process.Exited != 0)
+                Assert.Fail($"{role.Name} failed: {conductor.FailureOf(role)}\n{string.Join('\n', output)}");
             process.Dispose();
             running.Remove(role);
             if (mustExit) conductor.Signal(role, TestConductor.Killed);
@@ -74,6 +75,7 @@ internal static class RoleProcess
         catch (Exception failure)
         {
             Console.WriteLine(failure);
+            Conductor.Signal(Role, TestConductor.Failed, $"{failure.GetBaseException()}");
             exitCode = 1;
         }
 

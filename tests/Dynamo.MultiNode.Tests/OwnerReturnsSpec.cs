@@ -50,7 +50,8 @@ public sealed class OwnerReturnsSpec : PartitionSpec<OwnerReturnsSpec.FourNodes>
         Array.ForEach(Deleted, key => AwaitInOwnStore(key));
         Array.ForEach(Counted, key => Await(() => Assert.Equal(
             Owns(key) ? 11 : (Int128?)null, Counter.ValueOf(OwnSiblings(key)))));
-        RunOn(() => Assert.NotEqual(0, Dynamo.Counters()[CounterNames.HintsDelivered]), Three);
+        // A delivery is counted once its hint's removal is durable, which is after the hint has disappeared.
+        RunOn(() => Await(() => Assert.NotEqual(0, Dynamo.Counters()[CounterNames.HintsDelivered])), Three);
         Assert.Equal(repairs, Repairs());
         AssertNobodyGone();
         Barrier("handed-over");
