@@ -20,7 +20,7 @@ public sealed class IndexMergeTests
         foreach (var (key, _) in rows) logged.Changing(new RecordRow(P0, key), hasEntry: true);
         var read = 0;
 
-        var page = new PendingTerms(new PendingChanges<RecordRow>(), "b"u8, range).Merge(logged, Database(), Limit);
+        var page = new PendingTerms(new PendingChanges<RecordRow>(), "b"u8, range).Merge(logged, [], Database(), Limit);
 
         Assert.Equal(logged.Matches, page);
         Assert.Equal(Limit + 1, read);

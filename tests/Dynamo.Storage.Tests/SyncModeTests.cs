@@ -12,7 +12,8 @@ public sealed class SyncModeTests
         var options = folder.Options with { Sync = mode };
         SqliteEngine.Open(options).Dispose();
 
-        using var writer = new WriterConnection(folder.Database, options, new RowCache(0), new Memtable(), static () => 1);
+        using var writer = new WriterConnection(
+            folder.Database, options, new RowCache(0), new Memtable(), new StagedTerms(), static () => 1);
 
         Assert.Equal(synchronous, writer.Number("PRAGMA synchronous"));
     }

@@ -73,6 +73,9 @@ public sealed partial class VirtualCluster
     /// <summary>Returns the store through which a node reads, from its next start.</summary>
     public Func<NodeId, INodeStore, INodeStore> WrapStore { get; set; } = static (_, store) => store;
 
+    /// <summary>Receives the changes of each write of any node.</summary>
+    public Action<IReadOnlyList<StoreChange>>? OnWrite { get; set; }
+
     /// <summary>Chooses which queued input a node processes next; see <see cref="DynamoNode.Scheduler"/>.</summary>
     internal Func<NodeId, IReadOnlyList<MailboxInput>, int> Mail { get; set; } = static (_, _) => 0;
 
@@ -336,6 +339,7 @@ public sealed partial class VirtualCluster
                 });
                 break;
             case Effect.Write write:
+                OnWrite?.Invoke(write.Changes);
                 var syncTime = SyncTimes.GetValueOrDefault(self, Latency);
                 Enqueue(self, write.Changes, result => At(Now + syncTime, () =>
                 {

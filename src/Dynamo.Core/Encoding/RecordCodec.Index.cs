@@ -67,6 +67,35 @@ internal static partial class RecordCodec
         return from.Count(MaxSiblings);
     }
 
+    /// <summary>Completes the version metadata of an <see cref="IndexedValue"/> with another record's payload.</summary>
+    /// <returns>The encoded record, or null unless each has one value and nothing else.</returns>
+    internal static byte[]? WithPayloadOf(ReadOnlySpan<byte> metadata, ReadOnlySpan<byte> other)
+    {
+        if (!TryFindOnlyValue(metadata, out var valueAt, out var head) || !TryFindOnlyValue(other, out _, out var body))
+            return null;
+        if (head.IsEmpty) head = [0];
+        var payload = body[IndexedValue.HeadOf(body).Length..];
+        var start = new WireWriter(IndexedValue.ContentType.Length + 16);
+        start.Text(IndexedValue.ContentType);
+        start.Text("");
+        start.Count(0);
+        start.Count(head.Length + payload.Length);
+        return [.. metadata[..valueAt], .. start.Written, .. head, .. payload];
+    }
+
+    private static bool TryFindOnlyValue(ReadOnlySpan<byte> record, out int valueAt, out ReadOnlySpan<byte> body)
+    {
+        var from = new WireReader(record);
+        SkipRanges(ref from);
+        var siblings = from.Count(MaxSiblings);
+        SkipDot(ref from);
+        from.Number();
+        var kind = ReadKind(ref from, out _);
+        valueAt = from.Position;
+        body = SkipValue(ref from);
+        return siblings == 1 && kind == Plain && !from.Failed && !HasIntent(record) && !HasChanges(record);
+    }
+
     private static bool HasLogTerm(ReadOnlySpan<byte> record, ReadOnlySpan<byte> term)
     {
         var logs = ReadLogTerms(record, t_terms ??= new());

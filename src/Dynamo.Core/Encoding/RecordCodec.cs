@@ -295,7 +295,7 @@ internal static partial class RecordCodec
     }
 
     // Returns the value's body.
-    private static ReadOnlySpan<byte> SkipValue(ref WireReader from)
+    private static ReadOnlySpan<byte> SkipValue(scoped ref WireReader from)
     {
         from.Bytes(Value.MaxContentTypeLength * 3);
         from.Bytes(Value.MaxContentTypeLength * 3);

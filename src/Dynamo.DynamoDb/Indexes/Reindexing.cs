@@ -8,6 +8,9 @@ internal static class Reindexing
     // A concurrent write normally has the right terms already, so a second conflict is rare.
     private const int MaxAttempts = 8;
 
+    // Only a swap keeps the stored payloads, so it pays for even one item of this size.
+    private const int MinSwapBytes = 32 << 10;
+
     /// <summary>Indexes an item that a call has just written, if its table has gained an index meanwhile.</summary>
     /// <remarks>
     /// A slow write can take effect behind a backfill that is not conclusive. If a definition that is still valid after
@@ -77,7 +80,7 @@ internal static class Reindexing
         {
             Outcome? outcome = null;
             var rows = batch.Select(row => (row.Key, ItemRow.Of(old[row.Key].Found), row.Value!));
-            if (batch.Count >= store.Limits.MinSwapItems)
+            if (batch.Count >= store.Limits.MinSwapItems || batch.Sum(SizeOf) >= MinSwapBytes)
                 await store.Swaps.Run(Swap, cancel).ConfigureAwait(false);
             if (outcome is Stored) return;
 
@@ -91,6 +94,8 @@ internal static class Reindexing
             async Task Swap() => outcome = await EntryWrites.ReplaceAll(store, table, rows).ConfigureAwait(false);
         }
     }
+
+    private static int SizeOf((Key Key, Value? Value) row) => row.Value!.Body.Length;
 
     // Returns the value with the right terms but no known receipts, or null if it has both.
     private static Value? Reindexed(TableDefinition table, Value value)

@@ -65,6 +65,23 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_backfill_swaps_even_one_large_item_so_that_its_payload_stays()
+    {
+        var item = ItemOf("large", "red").With("text", AttributeValue.Of(new string('x', 390_000)));
+        await Write("large", StoredItem.Encode(_table, item));
+        var (index, singles) = (await AddIndex(), 0);
+        BeforeFirst(
+            request => request is ConsistentWriteRequest && IsWriteOf(request, "large"),
+            () => Task.FromResult(++singles));
+
+        await Pass();
+
+        Assert.Equal(0, singles);
+        Assert.Equal(["large"], await Indexed(index));
+        Assert.Equal(item, StoredItem.From((await _store.Read(KeyOf("large")))!));
+    }
+
+    [Fact]
     public async Task A_backfill_halves_a_failed_swap_and_writes_only_the_neighbors_of_a_changed_item_singly()
     {
         string[] names = [.. Enumerable.Range(100, 100).Select(static i => $"{i}")];

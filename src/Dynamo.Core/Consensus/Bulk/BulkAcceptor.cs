@@ -5,6 +5,9 @@ namespace Dynamo.Core.Consensus;
 /// <summary>Votes on all keys of a <see cref="BulkVote"/> or on none, by the rules of <see cref="Acceptor"/>.</summary>
 internal static class BulkAcceptor
 {
+    /// <summary>The protocol level from which a store may keep the payloads of the rows of a swap.</summary>
+    public const int ReindexLevel = 13;
+
     public static void OnVote(ConsensusNode node, ConsensusGroup group, NodeId from, BulkVote vote)
     {
         if (node.IsStoreOverloaded || ReadForVote(node, group, vote) is not { } rows)
@@ -40,7 +43,13 @@ internal static class BulkAcceptor
             if (vote.IsAccept) node.ReportToWatchers(key);
             if (vote.IsAccept) node.Journal.Add(key, ballot);
             var put = group.Rows.Put(key, row, mayChangeVersion: vote.IsAccept);
-            changes.Add(put with { SkipsCache = vote.IsAccept, IsBulk = isBulk, IsPromise = isBulk && !vote.IsAccept });
+            changes.Add(put with
+            {
+                SkipsCache = vote.IsAccept,
+                IsBulk = isBulk,
+                IsPromise = isBulk && !vote.IsAccept,
+                IsReindexed = isBulk && vote.IsAccept && node.View.FormatLevel >= ReindexLevel,
+            });
             if (group.IsServing) group.Reaper.Track(key, row);
         }
 

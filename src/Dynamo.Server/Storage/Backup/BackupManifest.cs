@@ -141,10 +141,10 @@ internal sealed record BackupManifest
             var path = Path.Combine(folder, FileName);
             if (!File.Exists(path)) throw new StorageOpenException($"{folder} is not a backup: it has no {FileName}.");
             var manifest = JsonSerializer.Deserialize<BackupManifest>(File.ReadAllBytes(path), Json)!;
-            if (manifest.Format > Schema.CapturedVersion)
+            if (manifest.Format > Schema.ReindexedVersion)
                 throw new StorageOpenException(
                     $"The backup {folder} has format {manifest.Format}; "
-                    + $"this version reads up to {Schema.CapturedVersion}.");
+                    + $"this version reads up to {Schema.ReindexedVersion}.");
             foreach (var file in manifest.Files)
             {
                 if (file.Name != Path.GetFileName(file.Name)) throw new StorageOpenException($"{path} names a file outside its folder.");

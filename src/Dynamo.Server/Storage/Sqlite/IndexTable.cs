@@ -48,6 +48,7 @@ internal sealed class IndexTable(Connection connection)
 
     private readonly Dictionary<(string Bucket, string Name), long> _fields = [];
     private Statement? _scan, _descendingScan, _terms, _descendingTerms, _findTerm, _put, _remove, _field, _addField;
+    private Statement? _record;
 
     /// <summary>Returns whether the checksums of all fields are valid.</summary>
     public static bool HasIntactFields(Connection connection)
@@ -86,18 +87,26 @@ internal sealed class IndexTable(Connection connection)
         return true;
     }
 
-    /// <summary>Updates the index rows of a key whose terms change.</summary>
-    public void Change(PartitionId partition, Key key, IReadOnlyList<IndexedTerm> before, IReadOnlyList<IndexedTerm> after)
+    /// <summary>Adds or removes an index row, unless that has been done.</summary>
+    public void Write(TermChange change)
     {
-        if (before.Count + after.Count == 0) return;
-        foreach (var (term, isNew) in TermChanges.Between(before, after))
-        {
-            // After corruption the row may already exist.
-            var change = isNew ? _put ??= connection.Prepare("INSERT OR IGNORE INTO term VALUES (?1, ?2, ?3, ?4)") : DeleteTerm;
-            change.Bind(1, GetOrAddFieldId(key, term.Field)).Bind(2, term.Term).Bind(3, key.Name).Bind(4, partition.Index).Run();
-        }
+        var ((partition, key), term, isNew) = change;
+        (isNew ? _put ??= connection.Prepare("INSERT OR IGNORE INTO term VALUES (?1, ?2, ?3, ?4)") : DeleteTerm)
+            .Bind(1, GetOrAddFieldId(key, term.Field)).Bind(2, term.Term).Bind(3, key.Name).Bind(4, partition.Index)
+            .Run();
     }
 
+    /// <summary>Returns the index row that a stored record has for a term, or null if it lacks the term.</summary>
+    public IndexRow? RowFor(RecordRow id, string field, IndexPlace place)
+    {
+        var row = _record ??= connection.Prepare(
+            "SELECT deleted, sum, generation, floor, body, large FROM record WHERE p = ?1 AND b = ?2 AND n = ?3");
+        row.Bind(1, id.Partition.Index).Bind(2, id.Key.BucketUtf8).Bind(3, id.Key.Name);
+        using var reset = row.ResetOnExit();
+        return row.Step() ? RowOf(row, 0, field, place, id) : null;
+    }
+
+    /// <summary>Removes an index row whose record lacks the term.</summary>
     public void Remove(OrphanedTerm row) =>
         DeleteTerm.Bind(1, row.Field).Bind(2, row.Place.Term.Span).Bind(3, row.Place.Name.Span).Bind(4, row.Partition).Run();
 
@@ -116,7 +125,8 @@ internal sealed class IndexTable(Connection connection)
         {
             var place = new IndexPlace(rows.Bytes(0).ToArray(), rows.Bytes(1).ToArray());
             var partition = new PartitionId(unchecked((int)rows.Number(2)));
-            if (Key.TryRead(bucket, place.Name.Span, out var key) && RowOf(rows, range.Field, place, partition, key) is { } row) yield return (key, row);
+            if (Key.TryRead(bucket, place.Name.Span, out var key)
+                && RowOf(rows, 3, range.Field, place, new(partition, key)) is { } row) yield return (key, row);
             else damaged.Add(new OrphanedTerm(bucket, rows.Number(9), place, rows.Number(2)));
         }
     }
@@ -145,11 +155,12 @@ internal sealed class IndexTable(Connection connection)
     }
 
     // Null if the record lacks the term. A corrupt record may have it, and keeps its rows until it is repaired.
-    private static IndexRow? RowOf(Statement row, string field, IndexPlace place, PartitionId partition, Key key)
+    private static IndexRow? RowOf(Statement row, int first, string field, IndexPlace place, RecordRow id)
     {
-        if (row.NumberOrNull(3) is null) return null;
-        if (!Rows.IsIntact(row, 3, partition, key.BucketUtf8, key.Name, out var body, out _)) return new IndexRow(place, partition, 0, long.MaxValue);
-        return IndexRows.At(body, field, place, partition);
+        if (row.NumberOrNull(first) is null) return null;
+        return Rows.IsIntact(row, first, id.Partition, id.Key.BucketUtf8, id.Key.Name, out var body, out _)
+            ? IndexRows.At(body, field, place, id.Partition)
+            : new IndexRow(place, id.Partition, 0, long.MaxValue);
     }
 
     private Statement DeleteTerm => _remove ??= connection.Prepare("DELETE FROM term WHERE f = ?1 AND t = ?2 AND n = ?3 AND p = ?4");
@@ -203,13 +214,16 @@ internal sealed class PendingTerms
     public bool Replaces(RecordRow row) => _records.Count > 0 && _records.Contains(row);
 
     /// <summary>Returns a page in which pending records replace logged ones, and both replace stored ones.</summary>
-    public List<IndexRow> Merge(Memtable.Snapshot logged, IEnumerable<(Key Key, IndexRow Row)> stored, int limit)
+    /// <remarks>The staged rows belong to stored records that are not replaced.</remarks>
+    public List<IndexRow> Merge(
+        Memtable.Snapshot logged, List<IndexRow> staged, IEnumerable<(Key Key, IndexRow Row)> stored, int limit)
     {
         // Without this bound, every page would pass all later rows that the log replaces, looking for a current one.
         if (logged.Matches.Count == limit) stored = stored.TakeWhile(at => Compare(at.Row, logged.Matches[^1]) <= 0);
         var current = stored.Where(match => new RecordRow(match.Row.Partition, match.Key) is var row
             && !Replaces(row) && !logged.Contains(row));
-        var durable = MergedPage.Union(logged.Matches, current.Select(static match => match.Row), Compare);
+        var inDatabase = MergedPage.Union(staged, current.Select(static match => match.Row), Compare);
+        var durable = MergedPage.Union(logged.Matches, inDatabase, Compare);
         return [.. MergedPage.Union(_rows, durable, Compare).Take(limit)];
     }
 

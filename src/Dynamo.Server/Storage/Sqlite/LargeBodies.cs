@@ -5,10 +5,13 @@ namespace Dynamo.Storage;
 /// <code>
 ///   record   key | .. | body: the whole record                            | large: NULL      small value
 ///   record   key | .. | body: version metadata, without values            | large: id        large value
+///   record   key | .. | body: version metadata, without values            | large: ~id       reindexed value
 ///   large    id  | sum | bytes: the whole record
 /// </code>
 /// In a table without rowids, SQLite compares keys by reading whole rows, including overflow pages, so one large row
 /// would slow down its neighbors. Ids are never reused, so a stale row never refers to another record's body.
+/// A reindexed value keeps the body of an earlier version, of which only the payload counts. The methods take the
+/// column <c>large</c> in either form.
 /// </remarks>
 /// <param name="connection">The connection to use.</param>
 /// <param name="cache">The cache that reads consult and fill, or null to always read the database.</param>
@@ -25,8 +28,22 @@ internal sealed class LargeBodies(Connection connection, LargeBodyCache? cache =
 
     private Statement? _read, _length, _put, _remove;
 
-    /// <summary>Returns a body, which must not be modified, or null if it is missing or corrupt.</summary>
-    public byte[]? Read(long id)
+    /// <summary>Returns the id in a value of the column <c>large</c>.</summary>
+    public static long IdIn(long large) => Math.Max(large, ~large);
+
+    /// <summary>Returns a row's record, which must not be modified, or null if it is missing or corrupt.</summary>
+    public byte[]? Read(ReadOnlySpan<byte> outline, long large) =>
+        Read(IdIn(large)) is var body && body is not null && large < 0 ? RecordCodec.WithPayloadOf(outline, body) : body;
+
+    /// <summary>Returns the columns with which a record can keep a stored body, or null if it needs its own.</summary>
+    public (byte[] Outline, long Large)? KeepFor(Record record, long large, WireWriter scratch)
+    {
+        var (bytes, kept) = (RecordCodec.ToBytes(record, scratch), ~IdIn(large));
+        return bytes.Length > MaxInlineBytes && RecordCodec.MetadataOfConsistent(bytes, scratch) is { } outline
+            && bytes.AsSpan().SequenceEqual(Read(outline, kept)) ? (outline, kept) : null;
+    }
+
+    private byte[]? Read(long id)
     {
         if (cache?.Find(id) is { } cached) return cached;
         var row = _read ??= connection.Prepare(
@@ -45,18 +62,18 @@ internal sealed class LargeBodies(Connection connection, LargeBodyCache? cache =
     }
 
     /// <summary>Returns a prefix of a body without verifying its checksum; empty if it is missing.</summary>
-    public byte[] ReadPrefix(long id, int maxBytes)
+    public byte[] ReadPrefix(long large, int maxBytes)
     {
-        var head = new byte[Math.Min(LengthOf(id), maxBytes)];
-        if (head.Length > 0) connection.ReadBlob("large", "bytes", id, head);
+        var head = new byte[Math.Min(LengthOf(large), maxBytes)];
+        if (head.Length > 0) connection.ReadBlob("large", "bytes", IdIn(large), head);
         return head;
     }
 
     /// <summary>Returns the length of a body without reading it; 0 if it is missing.</summary>
-    public long LengthOf(long id)
+    public long LengthOf(long large)
     {
         var row = _length ??= connection.Prepare("SELECT LENGTH(bytes) FROM large WHERE id = ?1");
-        row.Bind(1, id);
+        row.Bind(1, IdIn(large));
         using var reset = row.ResetOnExit();
         return row.Step() ? row.Number(0) : 0;
     }
@@ -76,6 +93,6 @@ internal sealed class LargeBodies(Connection connection, LargeBodyCache? cache =
         connection.WriteBlob("large", "bytes", id, body);
     }
 
-    public void Remove(long id) =>
-        (_remove ??= connection.Prepare("DELETE FROM large WHERE id = ?1")).Bind(1, id).Run();
+    public void Remove(long large) =>
+        (_remove ??= connection.Prepare("DELETE FROM large WHERE id = ?1")).Bind(1, IdIn(large)).Run();
 }

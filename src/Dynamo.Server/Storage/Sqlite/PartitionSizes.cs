@@ -22,7 +22,8 @@ internal sealed class PartitionSizes
         var sizes = new PartitionSizes();
         // Older stores have no sizes and need one full scan. LENGTH does not read the bodies.
         var sql = counted == 0 && records > 0
-            ? "SELECT p, COUNT(*), SUM(LENGTH(b) + LENGTH(n) + COALESCE((SELECT LENGTH(bytes) FROM large WHERE id = record.large), LENGTH(body))) "
+            ? "SELECT p, COUNT(*), SUM(LENGTH(b) + LENGTH(n) + COALESCE("
+                + "(SELECT LENGTH(bytes) FROM large WHERE id = MAX(record.large, ~record.large)), LENGTH(body))) "
                 + "FROM record GROUP BY p"
             : "SELECT p, records, bytes FROM size WHERE records > 0";
         var factor = counted == 0 ? 1 : (double)records / counted;

@@ -109,7 +109,7 @@ internal static class Rows
     public static ReadOnlySpan<byte> ReadBody(
         Statement row, int first, PartitionId partition, ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> name, LargeBodies bodies) =>
         !IsIntact(row, first, partition, bucket, name, out var body, out var large) ? default
-        : large is { } id ? bodies.Read(id)
+        : large is { } id ? bodies.Read(body, id)
         : body;
 
     /// <summary>Returns whether the checksum of a record row is valid.</summary>
@@ -143,7 +143,7 @@ internal static class Rows
 
     private static bool TryReadBody(ReadOnlySpan<byte> body, long? large, LargeBodies? bodies, out Record record)
     {
-        var bytes = large is { } id && bodies is not null ? bodies.Read(id) : body.ToArray();
+        var bytes = large is { } id && bodies is not null ? bodies.Read(body, id) : body.ToArray();
         record = Record.Empty;
         return bytes is not null && RecordCodec.TryRead(bytes, out record);
     }

@@ -8,6 +8,7 @@ namespace Dynamo.Storage;
 ///   large   id | sum | bytes                                          large bodies, see LargeBodies
 ///   field   id | b | name | sum                                       index fields, and
 ///   term    f | t | n | p                                             their terms, see IndexTable
+///   staged  b | field | t | n | p                                     changes that may be missing, see IndexWriter
 ///   lease   p | sum | generation | upto
 ///   cell    name | sum | bytes
 ///   tally   one row: open count, record count, tombstone count
@@ -50,8 +51,15 @@ internal static class Schema
     /// </summary>
     public const int CapturedVersion = 9;
 
-    /// <summary>The <see cref="CapturedVersion"/> while the redo log holds writes. Higher ones are rejected.</summary>
+    /// <summary>The <see cref="CapturedVersion"/> while the redo log holds writes.</summary>
     public const int CapturedVersionWithRedoLog = 13;
+
+    /// <summary>The format that replaces the earlier ones for good once a row has been reindexed.</summary>
+    /// <remarks>It adds the table <c>staged</c>, and rows that keep the large body of an earlier version.</remarks>
+    public const int ReindexedVersion = 14;
+
+    /// <summary>The <see cref="ReindexedVersion"/> while the redo log holds writes. Higher ones are rejected.</summary>
+    public const int ReindexedVersionWithRedoLog = 15;
 
     /// <summary>"DYNO": distinguishes a Dynamo store from other SQLite databases.</summary>
     private const int ApplicationId = 0x44594E4F;
@@ -122,13 +130,14 @@ internal static class Schema
         : key.IsSorted || RecordCodec.HasIntent(record) ? TransactionalVersion
         : Version;
 
-    /// <summary>Raises the format to a result of <see cref="VersionOf"/> in the open transaction.</summary>
+    /// <summary>Raises the format to one without a redo log, or to its counterpart, in the open transaction.</summary>
     /// <remarks>A redo log of format 4 holds no row that needs this, and is replaced before any other write.</remarks>
     public static void Raise(Connection connection, int version)
     {
         var current = connection.Number("PRAGMA user_version");
-        if (WithoutRedoLog(current) < version)
-            connection.Execute($"PRAGMA user_version = {VersionFor(version, HasRedoLog(current))}");
+        if (WithoutRedoLog(current) >= version) return;
+        if (version >= ReindexedVersion) connection.Execute(IndexWriter.Table);
+        connection.Execute($"PRAGMA user_version = {VersionFor(version, HasRedoLog(current))}");
     }
 
     // Releases 0.5.0 to 0.7.0 leave formats 5, 8 and 10, whose logs have no back references.
@@ -137,11 +146,13 @@ internal static class Schema
         FirstVersionWithRedoLog or 5 or VersionWithRedoLog => Version,
         8 or TransactionalVersionWithRedoLog => TransactionalVersion,
         10 or CapturedVersionWithRedoLog => CapturedVersion,
+        ReindexedVersionWithRedoLog => ReindexedVersion,
         _ => format,
     };
 
     private static int VersionFor(long format, bool hasRedoLog) => format switch
     {
+        >= ReindexedVersion => hasRedoLog ? ReindexedVersionWithRedoLog : ReindexedVersion,
         >= CapturedVersion => hasRedoLog ? CapturedVersionWithRedoLog : CapturedVersion,
         >= TransactionalVersion => hasRedoLog ? TransactionalVersionWithRedoLog : TransactionalVersion,
         _ => hasRedoLog ? VersionWithRedoLog : Version,
@@ -180,10 +191,10 @@ internal static class Schema
     /// <exception cref="StorageOpenException">It is a newer one.</exception>
     public static void CheckVersion(long version, string path)
     {
-        if (version > CapturedVersionWithRedoLog)
+        if (version > ReindexedVersionWithRedoLog)
             throw new StorageOpenException(
                 $"{path} was written by a newer Dynamo: its format is {version}, "
-                + $"and this version supports up to {CapturedVersionWithRedoLog}.");
+                + $"and this version supports up to {ReindexedVersionWithRedoLog}.");
     }
 
     /// <summary>Rejects a database that is not a Dynamo store.</summary>

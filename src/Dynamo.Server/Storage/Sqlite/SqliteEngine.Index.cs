@@ -29,10 +29,13 @@ public sealed partial class SqliteEngine
         var page = Query(reader =>
         {
             using var logged = _memtable.ScanIndex(bucket, range, pending.Replaces, limit, withRecords);
+            var staged = _staged.Scan(bucket, range, id => pending.Replaces(id) || logged.Contains(id), limit)
+                .ConvertAll(row => (withRecords ? reader.Index.RowFor(row.Id, range.Field, row.Place) : null)
+                    ?? new IndexRow(row.Place, row.Id.Partition, 0, long.MaxValue));
             var stored = withRecords
                 ? reader.Index.Scan(bucket, range, damaged)
                 : reader.Index.ScanTerms(bucket, range);
-            return pending.Merge(logged, stored, limit);
+            return pending.Merge(logged, staged, stored, limit);
         });
         foreach (var row in damaged) _writer.QueueMaintenance(connection => connection.RepairTerm(row));
         return page;

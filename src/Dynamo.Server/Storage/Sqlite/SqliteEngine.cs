@@ -38,6 +38,7 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner, IRowCach
     private readonly Overlay _overlay;
     private readonly StoreTotals _totals;
     private readonly Memtable _memtable = new();
+    private readonly StagedTerms _staged;
     private readonly RowCache _cache;
     private readonly Writer _writer;
     private readonly FormatMigrator _migrator;
@@ -70,6 +71,7 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner, IRowCach
             _discardStamps = new DiscardStamps(first);
             _hintCounts = HintCounts.Read(first);
             _totals = new StoreTotals(first);
+            _staged = IndexWriter.Recover(first);
             scanned = FormatMigrator.ReadProgress(first);
         }
 
@@ -78,7 +80,8 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner, IRowCach
         _verifier = new ReadVerifier(_path, options, _readers);
         _overlay = new Overlay(_hintCounts, StampInDatabase);
         var transactions = new TransactionRunner(
-            _path, options, _totals, _cache, _memtable, () => ++_lastLargeId, watermark, new WriterLookups(_readers));
+            _path, options, _totals, _cache, _memtable, _staged, () => ++_lastLargeId, watermark,
+            new WriterLookups(_readers));
         RecoverySummary = DescribeRecovery(transactions.Recovery, watermark);
         _writer = new Writer(options, _overlay, transactions);
         _migrator = new FormatMigrator(_path, options, _writer, scanned);

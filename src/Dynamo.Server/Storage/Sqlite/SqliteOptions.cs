@@ -109,6 +109,9 @@ public sealed record SqliteOptions
     /// <summary>The time without writes after which the redo log is flushed. Default: 10 s.</summary>
     internal TimeSpan FlushAfterIdle { get; init; } = TimeSpan.FromSeconds(10);
 
+    /// <summary>The size from which <see cref="StagedTerms"/> are merged. Default: 16 MiB.</summary>
+    internal long MaxStagedBytes { get; init; } = 16 << 20;
+
     /// <summary>Whether to migrate rows from older formats. Not worthwhile for a store that is read once.</summary>
     internal bool Migrates { get; init; } = true;
 

@@ -25,23 +25,27 @@ internal sealed class TransactionRunner : IDisposable
     private readonly WatermarkFile _watermark;
     private readonly FlushSchedule _schedule;
     private readonly FlushReserve _reserve;
+    private readonly StagedTerms _staged;
+    private readonly MergeSchedule _merges;
     private readonly List<StoreChange> _changes = [];
     private WriterConnection? _connection;
     private long _attempts, _unsavedCommits, _probeAt, _bypassLogUntil;
     private int _suspensions;
     private DiskRoom _room;
-    private volatile string? _error, _flushError;
+    private volatile string? _error, _flushError, _mergeError;
 
     /// <summary>Connects and recovers the redo log. The watermark is the one that the previous run left.</summary>
     public TransactionRunner(
-        string path, SqliteOptions options, StoreTotals totals, RowCache cache, Memtable memtable, Func<long> nextLargeId,
-        Watermark? watermark, WriterLookups lookups)
+        string path, SqliteOptions options, StoreTotals totals, RowCache cache, Memtable memtable, StagedTerms staged,
+        Func<long> nextLargeId, Watermark? watermark, WriterLookups lookups)
     {
         _path = path;
         _options = options;
         _totals = totals;
         _cache = cache;
-        _connect = () => new WriterConnection(path, options, cache, memtable, nextLargeId);
+        _connect = () => new WriterConnection(path, options, cache, memtable, staged, nextLargeId);
+        _staged = staged;
+        _merges = new MergeSchedule(staged, options, Now);
         _commitChanges = CommitChanges;
         _connection = _connect();
         try
@@ -79,8 +83,8 @@ internal sealed class TransactionRunner : IDisposable
     /// <summary>The error of the last batch or probe, or null if it succeeded.</summary>
     public string? Error => _error;
 
-    /// <summary>The error of the last flush step or checkpoint, or null. Such a failure loses no data.</summary>
-    public string? BackgroundError => _flushError ?? Checkpointer.Error;
+    /// <summary>The error of the last flush, merge or checkpoint, or null. Such a failure loses no data.</summary>
+    public string? BackgroundError => _flushError ?? _mergeError ?? Checkpointer.Error;
 
     /// <inheritdoc cref="StoreTotals.Counts"/>
     public (long Records, long Tombstones) Counts => _totals.Counts;
@@ -137,16 +141,18 @@ internal sealed class TransactionRunner : IDisposable
     public TimeSpan? TimeUntilBackgroundWork()
     {
         var next = Math.Min(NextFlushStep() ?? long.MaxValue, _error is null ? long.MaxValue : _probeAt);
+        next = Math.Min(next, _merges.NextStep(Now) ?? long.MaxValue);
         return next == long.MaxValue ? null : TimeSpan.FromMilliseconds(Math.Max(0, next - Now));
     }
 
-    /// <summary>Probes a failing disk and takes a flush step, if they are due.</summary>
+    /// <summary>Probes a failing disk and takes a step of a flush and of a merge, if they are due.</summary>
     /// <param name="batchSize">The number of changes in the batch that was just committed, or 0.</param>
     public void RunBackgroundWork(int batchSize)
     {
         if (_error is not null && Now >= _probeAt)
             SetError(Attempt(static connection => connection.Probe(), _options.BeforeTransaction));
         if (NextFlushStep() <= Now) FlushStep(_schedule.RowsPerStep(batchSize, Now), out _);
+        if (_merges.NextStep(Now) <= Now) MergeStep();
     }
 
     /// <summary>Makes commits bypass the redo log until the matching <see cref="ResumeRedoLog"/>. Thread-safe.</summary>
@@ -210,6 +216,21 @@ internal sealed class TransactionRunner : IDisposable
     private long? NextFlushStep() => _schedule.NextStep() is not { } due ? null
         : Checkpointer.IsRunning && !_schedule.IsLate ? Math.Max(due, Now + CheckpointPollMilliseconds)
         : due;
+
+    private void MergeStep()
+    {
+        var began = Now;
+        _staged.IsMerging = true;
+        _mergeError = Attempt(Merge, _options.BeforeFlush);
+        _merges.OnStep(began, Now, succeeded: _mergeError is null);
+
+        void Merge(WriterConnection connection)
+        {
+            connection.Begin();
+            connection.MergeStagedTerms();
+            _watermark.Commit(connection);
+        }
+    }
 
     private bool TryFlushAll()
     {

@@ -20,20 +20,22 @@ internal sealed class WriterConnection : Connection
     private readonly RowCache _cache;
     private readonly Memtable _memtable;
     private readonly LargeBodies _bodies;
-    private readonly IndexTable _index;
+    private readonly IndexWriter _index;
     private readonly Func<long> _nextLargeId;
     private Statement? _selectRecord;
     private int _format = Schema.Version;
 
     /// <summary>Opens the connection. <paramref name="nextLargeId"/> must return unique ids for large bodies.</summary>
-    public WriterConnection(string path, SqliteOptions options, RowCache cache, Memtable memtable, Func<long> nextLargeId)
+    public WriterConnection(
+        string path, SqliteOptions options, RowCache cache, Memtable memtable, StagedTerms staged,
+        Func<long> nextLargeId)
         : base(path, options, readOnly: false)
     {
         _cache = cache;
         _memtable = memtable;
         _nextLargeId = nextLargeId;
         _bodies = new LargeBodies(this);
-        _index = new IndexTable(this);
+        _index = new IndexWriter(this, staged);
         try
         {
             // Automatic checkpoints are off: Checkpointer runs them on its own thread, so that no put waits.
@@ -81,6 +83,7 @@ internal sealed class WriterConnection : Connection
         if (records != 0 || tombstones != 0) _updateCounts.Bind(1, records).Bind(2, tombstones).Run();
         _commit.Run();
         _cache.Commit(_changed);
+        _index.OnCommitted();
         return _counts;
     }
 
@@ -112,7 +115,7 @@ internal sealed class WriterConnection : Connection
     public bool TryRollback()
     {
         if (InTransaction) _ = Handle.Execute("ROLLBACK");
-        _index.ClearFieldCache();
+        _index.OnRolledBack();
         _format = Schema.Version;
         return !InTransaction;
     }
@@ -126,6 +129,8 @@ internal sealed class WriterConnection : Connection
         switch (change)
         {
             case StoreChange.PutRecord { IsPromise: true } put when TryPutPromise(put):
+                break;
+            case StoreChange.PutRecord { IsReindexed: true } put when TryPutReindexed(put):
                 break;
             case StoreChange.PutRecord put:
                 PutRecord(new RecordRow(put.Partition, put.Key), put.Stored, put.SkipsCache);
@@ -192,7 +197,7 @@ internal sealed class WriterConnection : Connection
         }
 
         var terms = IndexRows.TermsOf(RecordCodec.ToBytes(stored.Record));
-        if (kind == RowKind.Indexed || large is not null) _index.Change(partition, key, [], terms);
+        if (kind == RowKind.Indexed || large is not null) _index.Change(new RecordRow(partition, key), [], terms);
         // A logged record is about to replace the row, and the cache must not receive the older one.
         if (kind == RowKind.Indexed || _memtable.Find(new RecordRow(partition, key)) is not null) return;
         if (large is null)
@@ -213,6 +218,9 @@ internal sealed class WriterConnection : Connection
         _index.Remove(damaged);
         if (Key.TryRead(damaged.Bucket, damaged.Place.Name.Span, out var key)) Rewrite(new PartitionId(unchecked((int)damaged.Partition)), key);
     }
+
+    /// <summary>Takes one step of a merge in the open transaction.</summary>
+    public void MergeStagedTerms() => _index.Merge(MergeSchedule.RowsPerStep, MergeSchedule.StepTime);
 
     /// <summary>Deletes a row whose key is corrupt, inside the open transaction. Returns false if it is gone.</summary>
     public bool Discard(CorruptKeyRow row)
@@ -265,6 +273,30 @@ internal sealed class WriterConnection : Connection
         return true;
     }
 
+    // Stages the changes of the index, and keeps a large body that has the same payload. A logged record may have moved
+    // within an index that is being read, whose outdated row should not linger.
+    private bool TryPutReindexed(StoreChange.PutRecord put)
+    {
+        var (id, stored) = (new RecordRow(put.Partition, put.Key), put.Stored);
+        if (_memtable.Find(id) is not null || ReadPrevious(id) is not { } previous) return false;
+        RaiseFormat(Schema.ReindexedVersion);
+        var size = previous.Size;
+        if (previous.Large is { } large && _bodies.KeepFor(stored.Record, large, _scratch) is var (outline, kept))
+        {
+            var terms = IndexRows.TermsOf(outline);
+            _index.Change(id, previous.Terms, terms, mayStage: true);
+            Store(id.Partition, id.Key, stored, terms.Count > 0 ? RowKind.Indexed : RowKind.Plain, outline, kept);
+        }
+        else
+        {
+            size = Replace(id, previous, stored, mayStage: true).Size;
+        }
+
+        _changed.Add((id, null));
+        _counts.Replace(id, previous.Size, size);
+        return true;
+    }
+
     private Statement SelectRecord(PartitionId partition, Key key) => (_selectRecord ??= Prepare(
             "SELECT deleted, sum, generation, floor, body, large FROM record WHERE p = ?1 AND b = ?2 AND n = ?3"))
         .Bind(1, partition.Index).Bind(2, key.BucketUtf8).Bind(3, key.Name);
@@ -279,40 +311,39 @@ internal sealed class WriterConnection : Connection
         _counts.Replace(id, visible, null);
     }
 
-    private PackedRow Replace(RecordRow id, PreviousRow? previous, StoredRecord stored)
+    private PackedRow Replace(RecordRow id, PreviousRow? previous, StoredRecord stored, bool mayStage = false)
     {
         // The row outlives the scratch buffer's content, so it needs the record's own encoding.
         var body = RecordCodec.ToBytes(stored.Record, _scratch);
         var row = PackedRow.Of(stored, _terms, _scratch);
-        Release(id, previous, _terms.ToArray());
+        Release(id, previous, _terms.ToArray(), mayStage);
         var (inline, large) = Store(stored.Record, body);
         Store(id.Partition, id.Key, stored, row.Kind, inline, large);
         return row;
     }
 
     // Removes the large body of a row that is about to be replaced or deleted, and gives the row its new index terms.
-    private void Release(RecordRow id, PreviousRow? previous, IReadOnlyList<IndexedTerm> terms)
+    private void Release(RecordRow id, PreviousRow? previous, IReadOnlyList<IndexedTerm> terms, bool mayStage = false)
     {
         if (previous?.Large is { } large)
         {
             _bodies.Remove(large);
-            _cache.Large.Remove(large);
+            _cache.Large.Remove(LargeBodies.IdIn(large));
         }
 
-        _index.Change(id.Partition, id.Key, previous?.Terms ?? [], terms);
+        _index.Change(id, previous?.Terms ?? [], terms, mayStage);
     }
 
-    private void RaiseFormat(Key key, ReadOnlySpan<byte> record)
+    private void RaiseFormat(int needed)
     {
-        if (_format == Schema.CapturedVersion || Schema.VersionOf(key, record) is var needed && needed <= _format)
-            return;
+        if (needed <= _format) return;
         Schema.Raise(this, needed);
         _format = needed;
     }
 
     private void Store(PartitionId partition, Key key, StoredRecord stored, RowKind kind, byte[] inline, long? large)
     {
-        RaiseFormat(key, inline);
+        if (_format < Schema.CapturedVersion) RaiseFormat(Schema.VersionOf(key, inline));
         var sum = Rows.RecordChecksum(partition, key.BucketUtf8, key.Name, kind, stored.Generation, stored.Floor, inline, large);
         _putRecord.Bind(1, partition.Index).Bind(2, key.BucketUtf8).Bind(3, key.Name).Bind(4, (long)kind).Bind(5, sum)
             .Bind(6, stored.Generation).Bind(7, stored.Floor).Bind(8, inline).Bind(9, large).Run();

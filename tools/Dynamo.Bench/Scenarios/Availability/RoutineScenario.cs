@@ -18,8 +18,8 @@ internal sealed class RoutineScenario(BenchEnvironment env, NodeFleet fleet, Htt
     /// <summary>The operations in their order. A delete needs restore, and offsite-restore needs offsite.</summary>
     public static readonly IReadOnlyList<string> Operations =
     [
-        "backup", "restore", "delete", "export", "repair", "offsite", "offsite-restore", "index", BackupBesideIndex,
-        RestoreBesideIndex, IdleIndex,
+        "backup", "restore", "delete", "export", "repair", "offsite", "offsite-restore", "ttl", "index",
+        BackupBesideIndex, RestoreBesideIndex, IdleIndex,
     ];
 
     public static readonly Scenario Scenario =
@@ -108,6 +108,7 @@ internal sealed class RoutineScenario(BenchEnvironment env, NodeFleet fleet, Htt
         "offsite" => TakeBase(),
         "offsite-restore" =>
             Tool("offsite", "restore", "--from", OffsiteOf(env), "--table", TableWorkload.Table, "--as", "archived"),
+        "ttl" => EnableTimeToLive(),
         _ => AddIndex(operation),
     };
 
@@ -161,6 +162,26 @@ internal sealed class RoutineScenario(BenchEnvironment env, NodeFleet fleet, Htt
     {
         await Tool("offsite", "start");
         await Tool("offsite", "wait", "--timeout", "7200");
+    }
+
+    // Enabling it again gives every item a new term. The API reports no progress, and a small table gets no task.
+    private async Task EnableTimeToLive()
+    {
+        foreach (var enabled in (string[])["false", "true"])
+            await calls.Call(
+                "UpdateTimeToLive",
+                $"{Source},'TimeToLiveSpecification':{{'Enabled':{enabled},'AttributeName':'expires'}}");
+        var (clock, hasBegun) = (Stopwatch.StartNew(), false);
+        while (true)
+        {
+            var tables = await fleet.Get(0, "/admin/tables", cancel)
+                ?? throw new BenchException("A node does not report its tasks.");
+            var isRunning = tables.GetProperty("tasks").GetRawText().Contains("backfill", StringComparison.Ordinal);
+            if (hasBegun && !isRunning) return;
+            if (!(hasBegun |= isRunning) && clock.Elapsed > TimeSpan.FromMinutes(1))
+                throw new BenchException("The operation ttl has seen no backfill. It needs at least 20000 keys.");
+            await Task.Delay(TimeSpan.FromMilliseconds(500), cancel);
+        }
     }
 
     private async Task AddIndex(string name)

@@ -18,7 +18,7 @@ internal sealed class Memtable
     private readonly Lock _lock = new();
     private readonly LoggedRowTable _rows = new();
     private readonly Dictionary<PartitionId, int> _rowCounts = [];
-    private readonly LoggedTermTable _index = new();
+    private readonly PackedTermTable _index = new();
     private readonly TermBuffer _oldTerms = new(), _newTerms = new();
     private readonly List<Snapshot> _snapshots = [];
 

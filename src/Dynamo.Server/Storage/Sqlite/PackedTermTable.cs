@@ -4,9 +4,9 @@ using System.Text;
 
 namespace Dynamo.Storage;
 
-/// <summary>The index rows of the records in the redo log. Not thread-safe.</summary>
+/// <summary>A sorted set of index rows in memory. Not thread-safe.</summary>
 /// <remarks>An entry is a header, the bucket, the field, the term and the key's name, and is sorted by those.</remarks>
-internal sealed class LoggedTermTable
+internal sealed class PackedTermTable
 {
     private static readonly int HeaderBytes = Unsafe.SizeOf<Header>();
 
@@ -37,21 +37,42 @@ internal sealed class LoggedTermTable
                 || entry.Term.SequenceCompareTo(range.From.Span) < 0
                 || entry.Term.SequenceCompareTo(range.To.Span) > 0) yield break;
             var place = new IndexPlace(entry.Term.ToArray(), entry.Name.ToArray());
-            var position = MemoryMarshal.AsRef<Header>(_entries[at]).Position;
-            var key = Key.WithPosition(InternedName.OfBucket(bucket)!, entry.Name, position);
-            if (range.Contains(place)) yield return (new RecordRow(new PartitionId(entry.Partition), key), place);
+            if (range.Contains(place)) yield return (RowOf(_entries[at]), place);
         }
+    }
+
+    /// <summary>Returns all index rows in order.</summary>
+    public IEnumerable<(RecordRow Id, IndexedTerm Term)> All() => _entries.From(default).Select(at =>
+    {
+        var entry = Entry.Of(_entries[at]);
+        var term = new IndexedTerm(Encoding.UTF8.GetString(entry.Field), entry.Term.ToArray(), long.MaxValue);
+        return (RowOf(_entries[at]), term);
+    });
+
+    /// <summary>Adds or removes an index row, and returns whether that has changed the set.</summary>
+    public bool Set(RecordRow id, string name, ReadOnlySpan<byte> term, bool isPresent)
+    {
+        Span<byte> field = stackalloc byte[Encoding.UTF8.GetByteCount(name)]; // Value.MaxMetadataBytes at most.
+        Encoding.UTF8.GetBytes(name, field);
+        var entry = new Entry(id.Key.BucketUtf8, field, term, id.Key.Name, id.Partition.Index);
+        if (_entries.Seek(entry, out var at) == isPresent) return false;
+        if (isPresent) entry.Write(_entries.Insert(at, entry.Length), id.Key.Position);
+        else _entries.RemoveAt(at);
+        return true;
+    }
+
+    private static RecordRow RowOf(ReadOnlySpan<byte> bytes)
+    {
+        var entry = Entry.Of(bytes);
+        var position = MemoryMarshal.AsRef<Header>(bytes).Position;
+        var key = Key.WithPosition(InternedName.OfBucket(entry.Bucket)!, entry.Name, position);
+        return new RecordRow(new PartitionId(entry.Partition), key);
     }
 
     private void Change(RecordRow id, TermBuffer terms, int index, bool isNew)
     {
         var term = terms.At(index, out var name, out _);
-        Span<byte> field = stackalloc byte[Encoding.UTF8.GetByteCount(name)]; // Value.MaxMetadataBytes at most.
-        Encoding.UTF8.GetBytes(name, field);
-        var entry = new Entry(id.Key.BucketUtf8, field, term, id.Key.Name, id.Partition.Index);
-        Invariant.Holds(_entries.Seek(entry, out var at) != isNew, "The memtable has each term of its rows once.");
-        if (isNew) entry.Write(_entries.Insert(at, entry.Length), id.Key.Position);
-        else _entries.RemoveAt(at);
+        Invariant.Holds(Set(id, name, term, isNew), "The memtable has each term of its rows once.");
     }
 
     [StructLayout(LayoutKind.Sequential, Pack = 1)]
