@@ -38,6 +38,12 @@ internal sealed class LowDisks(NodeId self, IDiskReserve? disk)
         else _lowUntil.Remove(from);
     }
 
+    /// <summary>Keeps a read from storing promises for an insert that may be rejected.</summary>
+    public ClientRequest WithoutPrepare(ClientRequest request, Instant now) =>
+        request is GetRequest { PrecedesInsert: true } get && _lowUntil.Count > 0 && now < _lowUntil.Values.Max()
+            ? get with { PrecedesInsert = false }
+            : request;
+
     /// <summary>Returns the rejection of a valid request that would add data to low disks, or null.</summary>
     public NotReady? Reject(ClientRequest request, ClusterView view, Instant now) =>
         _lowUntil.Count == 0 ? null : RejectAdditions(request, view, now);

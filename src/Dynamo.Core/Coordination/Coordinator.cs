@@ -364,7 +364,7 @@ internal sealed class Coordinator : INodeMachine
     private void Begin(
         ClientRequest received, RequestOrigin origin, TimeSpan? remaining, bool isPreAdmitted, Instant now, Effects effects)
     {
-        var requested = UpdateRequest.Read(received);
+        var requested = LowDisks.WithoutPrepare(UpdateRequest.Read(received), now);
         var request = CreateInFlight(requested, origin);
         var rejection = _drain is null ? Validate(requested, request) : new NotReady($"{_self} is stopping.");
         // The sender of a forwarded increment has checked the disks, and would store hints after a rejection.

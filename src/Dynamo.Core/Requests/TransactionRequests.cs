@@ -28,6 +28,9 @@ internal sealed record CommitRequest(ImmutableArray<TransactionAction> Actions) 
     /// <remarks>That suits keys that are read only by requests which interpret intents, unlike listings.</remarks>
     public bool RespondsAtDecision { get; init; }
 
+    /// <summary>The size of the largest value that the keys are expected to have now. It is not serialized.</summary>
+    public int ReplacedBytes { get; init; }
+
     /// <summary>The size of the values, which <see cref="MaxBytes"/> limits.</summary>
     public long Bytes => Actions.Sum(static action => (long)(action.Value?.Body.Length ?? 0));
 

@@ -16,7 +16,10 @@ internal sealed class ItemSizes(TimeProvider time)
     public int Estimate(string bucket) =>
         Math.Max(ByteBudget.Negligible, _largest.TryGetValue(bucket, out var known) ? known.Size : MaxItemBytes);
 
-    public bool HasLargeItems(string bucket) => _largest.GetValueOrDefault(bucket)?.Size > ByteBudget.Negligible;
+    /// <summary>Returns the size of the largest item, or 0 if none has been seen.</summary>
+    public int Largest(string bucket) => _largest.GetValueOrDefault(bucket)?.Size ?? 0;
+
+    public bool HasLargeItems(string bucket) => Largest(bucket) > ByteBudget.Negligible;
 
     public void Observe(string bucket, int size)
     {

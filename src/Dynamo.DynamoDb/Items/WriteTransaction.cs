@@ -92,6 +92,7 @@ internal sealed class WriteTransaction(ApiCall call, ItemWrite[] writes, Idempot
             MaxBytes = TransactionOperations.MaxStoredBytes,
             MayWriteTables = true,
             RespondsAtDecision = true,
+            ReplacedBytes = old.Select(SizeOf).Max(),
         };
         var outcome = await call.Node.Execute(commit).ConfigureAwait(false);
         if (outcome is Committed or Canceled) _ = entries.CleanUp(isApplied: outcome is Committed);
@@ -121,6 +122,9 @@ internal sealed class WriteTransaction(ApiCall call, ItemWrite[] writes, Idempot
             : null;
 
     private bool IsCheck(int index) => writes[index].Parameters.Kind == WriteKind.ConditionCheck;
+
+    private int SizeOf(ItemRow? old, int index) =>
+        old is null ? call.Items.Sizes.Largest(writes[index].Key.Bucket) : old.Value?.Body.Length ?? 0;
 
     private async Task<ItemRow?> ReadIfNeeded(int index) => needsOldItems || _isExact[index] || !writes[index].IsBlind
         ? await call.Items.ReadRow(writes[index].Key, call.Remaining, _isExact[index]).ConfigureAwait(false)

@@ -39,8 +39,8 @@ internal sealed class InFlightCommit(CoordinatingNode node, RequestOrigin origin
     public override bool IsReadOnly => false;
 
     // A locked row has both its old and its new value.
-    public override bool HasSmallIntents { get; } =
-        request.Actions.All(static action => 2 * (action.Value?.Body.Length ?? 0) < StalledRows.LargeRowBytes);
+    public override bool HasSmallIntents { get; } = request.Actions.All(action =>
+        2 * Math.Max(action.Value?.Body.Length ?? 0, request.ReplacedBytes) < StalledRows.LargeRowBytes);
 
     protected override Instant NextDeadline => Instant.Min(base.NextDeadline, _heartbeatAt);
 

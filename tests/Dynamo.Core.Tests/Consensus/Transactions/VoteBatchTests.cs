@@ -1,3 +1,4 @@
+using Dynamo.Core.Admission;
 using Dynamo.Core.Composition;
 using Dynamo.Core.Consensus;
 using static Dynamo.Core.Tests.ConsistentCluster;
@@ -121,6 +122,29 @@ public sealed class VoteBatchTests
 
         c.RunUntil(() => c.RowAt(c.Node(0), A).Exists);
         c.RunUntil(() => c.Rows().Count == 0);
+    }
+
+    [Fact]
+    public void A_read_prepares_no_insert_while_a_disk_is_low()
+    {
+        var c = new ConsistentCluster();
+        foreach (var low in (int[])[0, 2]) c.Cluster.Deliver(c.Node(low), c.Node(1), new DiskNotice(true));
+
+        c.Expect<NotFound>(new GetRequest(A, GetOptions.None) { PrecedesInsert = true });
+
+        c.Run(0.1);
+        Assert.Empty(c.Rows());
+    }
+
+    [Fact]
+    public void A_commit_that_replaces_large_values_responds_only_once_they_are_gone()
+    {
+        var c = new ConsistentCluster(configure: SlowTimers);
+        c.Expect<Committed>(PutAll(2, new string('1', 5000)));
+
+        c.Expect<Committed>(PutAll(2, "2") with { RespondsAtDecision = true, ReplacedBytes = 5000 });
+
+        Assert.True(c.Cluster.Nodes.Count(node => c.RowAt(node, KeyOf("k0")).Record.Intent is null) >= 2);
     }
 
     // A batch then waits for 100 ms.
