@@ -24,13 +24,14 @@ public sealed class ReindexTests : IDisposable
     public void A_backfill_writes_neither_the_payloads_nor_a_page_for_each_term()
     {
         const int Items = 8192, PayloadBytes = 2000;
-        using (var engine = SqliteEngine.Open(NeverMerges)) Backfill(engine, Items, PayloadBytes, indexes: [1]);
+        using (var engine = Open(NeverMerges)) Backfill(engine, Items, PayloadBytes, indexes: [1]);
+        MergeAll();
         var bodies = Number("SELECT TOTAL(sum) FROM large");
 
         // The write-ahead log is never restarted while a reader uses it, so its size counts every page.
         using var reader = new Connection(_folder.Database, _folder.Options, readOnly: false);
         reader.Execute("PRAGMA wal_checkpoint(TRUNCATE); BEGIN; SELECT COUNT(*) FROM tally");
-        using (var engine = SqliteEngine.Open(_folder.Options with { FlushAfterIdle = TimeSpan.FromDays(1) }))
+        using (var engine = Open(NeverMerges))
         {
             Backfill(engine, Items, PayloadBytes, indexes: [1, 2]);
             Check(engine);
@@ -43,10 +44,24 @@ public sealed class ReindexTests : IDisposable
     }
 
     [Fact]
+    public void The_flush_of_an_item_that_has_moved_leaves_no_outdated_candidate()
+    {
+        Fill();
+        MergeAll();
+        using (var engine = Open(NeverMerges)) engine.Store(Write(0, 1000, [3], isReindexed: false));
+
+        using var reopened = Open(NeverMerges);
+        Assert.Equal(1, Number(reopened, $"SELECT COUNT(*) FROM staged WHERE state = {(int)TermState.ToAdd}"));
+        Assert.Equal(
+            ExpectedRows().Select(static row => row.Place),
+            ((INodeStore)reopened).ScanTerms(All, 99).Select(static row => row.Place));
+    }
+
+    [Fact]
     public void Removing_the_last_term_keeps_the_payload_and_removes_the_index_row()
     {
         Fill();
-        using (var engine = SqliteEngine.Open(NeverMerges))
+        using (var engine = Open(NeverMerges))
         {
             Backfill(engine, items: 3, payloadBytes: 1000, indexes: []);
             Check(engine);
@@ -58,17 +73,17 @@ public sealed class ReindexTests : IDisposable
     }
 
     [Fact]
-    public void Only_a_reindexed_row_raises_the_format()
+    public void The_format_stays_until_the_upgrade_is_finalized()
     {
         using (var engine = SqliteEngine.Open(NeverMerges))
         {
-            engine.Store(Write(1, 1000, [1], isReindexed: false) with { IsBulk = true });
-            engine.Store(Write(1, 1000, [1, 2], isReindexed: false) with { IsBulk = true });
+            engine.Store(Write(1, 1000, [1], isReindexed: true));
+            engine.Store(Write(1, 1000, [1, 2], isReindexed: true));
         }
 
         Assert.Equal(Schema.TransactionalVersion, Number("PRAGMA user_version"));
         Assert.Equal(0, Number("SELECT COUNT(*) FROM sqlite_master WHERE name = 'staged'"));
-        using (var engine = SqliteEngine.Open(NeverMerges))
+        using (var engine = Open(NeverMerges))
         {
             engine.Store(Write(1, 1000, [1, 2, 3], isReindexed: true));
             engine.Store(Write(2, 1000, [1], isReindexed: false));
@@ -83,7 +98,7 @@ public sealed class ReindexTests : IDisposable
     {
         Fill();
         using var backup = new TempFolder();
-        using (var engine = SqliteEngine.Open(NeverMerges))
+        using (var engine = Open(NeverMerges))
         {
             using var job = new BackupJob(_folder.Path, "akka");
             var mark = new BackupMark(Ann, "cluster", 1, new Instant(1));
@@ -93,7 +108,7 @@ public sealed class ReindexTests : IDisposable
 
         Assert.Equal(14, BackupManifest.Verify(backup.Path).Format);
         BackupStore.ConvertToStore(backup.Database, key: null);
-        using var restored = SqliteEngine.Open(backup.Options);
+        using var restored = Open(backup.Options);
         Check(restored);
     }
 
@@ -110,7 +125,7 @@ public sealed class ReindexTests : IDisposable
         if (operation == "rebuild") Number("UPDATE field SET sum = sum + 1");
         if (operation == "salvage") Number("INSERT INTO cell VALUES ('damaged', 0, x'00')");
         if (operation == "salvage") Assert.NotNull(_folder.Salvage());
-        using var engine = SqliteEngine.Open(
+        using var engine = Open(
             NeverMerges with { EncryptionKeyFile = operation == "encrypt" ? keys.Path : null });
         BlockUntil(() => engine.KeysToIndex == 0, WaitTimeout);
         Check(engine);
@@ -121,7 +136,7 @@ public sealed class ReindexTests : IDisposable
     {
         Fill();
         Number("UPDATE large SET sum = sum + 1");
-        using var engine = SqliteEngine.Open(NeverMerges);
+        using var engine = Open(NeverMerges);
         Assert.Equal(StoreReadStatus.Corrupt, engine.Read(P0, ItemKey(0)).Status);
         Backfill(engine, items: 3, payloadBytes: 1000, indexes: [1, 2, 3]);
         Check(engine);
@@ -131,7 +146,7 @@ public sealed class ReindexTests : IDisposable
     public async Task A_scan_misses_no_row_while_staged_terms_are_merged()
     {
         const int Items = 512;
-        using var engine = SqliteEngine.Open(_folder.Options with { MaxStagedBytes = 16 << 10 });
+        using var engine = Open(_folder.Options with { MaxStagedBytes = 16 << 10 });
         Backfill(engine, Items, payloadBytes: 10, indexes: [1]);
         for (byte index = 2; index < 9; index++)
         {
@@ -165,7 +180,7 @@ public sealed class ReindexTests : IDisposable
                 if (++merges % 5 == 0) TransactionGate.FullDisk(connection);
             },
         };
-        var engine = SqliteEngine.Open(options);
+        var engine = Open(options);
         for (var step = 0; step < 200; step++)
         {
             var before = _expected.ToList();
@@ -184,7 +199,7 @@ public sealed class ReindexTests : IDisposable
                 SqliteEngine.Delete(_folder.Path);
                 crashed.CopyStoreTo(_folder);
                 Volatile.Write(ref fault, null);
-                engine = SqliteEngine.Open(options);
+                engine = Open(options);
             }
 
             Check(engine, pageSize: 1 + random.Below(9));
@@ -202,6 +217,13 @@ public sealed class ReindexTests : IDisposable
             var payloadBytes = random.Chance(0.1) ? 700 : item % 3 == 0 ? 10 : item == 1 ? 400 : 1000;
             return Write(item, payloadBytes, indexes, isReindexed: random.Chance(0.7));
         }
+    }
+
+    private static SqliteEngine Open(SqliteOptions options)
+    {
+        var engine = SqliteEngine.Open(options);
+        ((IReindexingStore)engine).AllowReindexedFormat();
+        return engine;
     }
 
     private static Key ItemKey(int item) => Key.OfSorted("type", "b", "p", $"{item:d5}");
@@ -234,19 +256,19 @@ public sealed class ReindexTests : IDisposable
     // Leaves three rows with kept payloads and staged terms.
     private void Fill()
     {
-        using (var engine = SqliteEngine.Open(NeverMerges))
+        using (var engine = Open(NeverMerges))
         {
             Backfill(engine, items: 3, payloadBytes: 1000, indexes: [1]);
             Backfill(engine, items: 3, payloadBytes: 1000, indexes: [1, 2]);
         }
 
         Assert.Equal(3, Number("SELECT COUNT(*) FROM record WHERE large < 0"));
-        Assert.Equal(3, Number("SELECT COUNT(*) FROM staged"));
+        Assert.Equal(6, Number("SELECT COUNT(*) FROM staged"));
     }
 
     private void MergeAll()
     {
-        using var engine = SqliteEngine.Open(_folder.Options with { FlushAfterIdle = TimeSpan.Zero });
+        using var engine = Open(_folder.Options with { FlushAfterIdle = TimeSpan.Zero });
         BlockUntil(() => Number(engine, "SELECT COUNT(*) FROM staged") == 0, WaitTimeout);
         Check(engine);
     }

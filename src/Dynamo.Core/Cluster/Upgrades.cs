@@ -17,7 +17,7 @@ internal static class Upgrades
         "Backups that restore a whole cluster without accept-loss",
         "Restores that keep deleted consistent keys deleted if one of their owners survives",
         "Indexes that include the writes in flight during their backfill",
-        "Backfills that do not store the items again",
+        "Backfills that do not store the items again, and cheaper writes to indexed tables",
         "Rollback detection for ordinary buckets",
         "Transactions that send one message to each node for all their keys",
         "Transactional reads of missing keys that write nothing",

@@ -86,6 +86,7 @@ internal sealed class ConsensusMachine : INodeMachine
         if (view.ConsistentTypes.IsEmpty || view.VoterId == 0) return;
         BeginStep(now, effects);
         _node.View = view;
+        if (view.FormatLevel >= IReindexingStore.Level) (_node.Store as IReindexingStore)?.AllowReindexedFormat();
         if (_node.Guard?.VoterId != view.VoterId) BeginAsVoter();
         else if (_node.Guard.IsCleared) _groups.OnView();
         _node.Guard!.OnView();

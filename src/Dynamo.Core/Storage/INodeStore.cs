@@ -229,8 +229,7 @@ public abstract record StoreChange
         /// <summary>Whether only a consistent key's promise changes, so that the stored record may stay.</summary>
         internal bool IsPromise { get; init; }
 
-        /// <summary>Whether only the value's index terms are expected to change, so that its payload may stay.</summary>
-        /// <remarks>A store may then use a format that needs protocol level 13.</remarks>
+        /// <summary>Whether only the value's index terms are expected to change, so its payload may stay.</summary>
         internal bool IsReindexed { get; init; }
     }
 

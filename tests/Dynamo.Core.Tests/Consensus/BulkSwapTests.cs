@@ -162,25 +162,22 @@ public sealed class BulkSwapTests
         return swaps.ConvertAll(static outcomes => outcomes.Single());
     }
 
-    [Theory]
-    [InlineData(FormatLevel.Floor, 0)]
-    [InlineData(FormatLevel.Newest, 3 * 2)]
-    public void Stores_may_keep_the_payloads_only_once_the_upgrade_is_finalized(int level, int expected)
+    [Fact]
+    public void Every_voter_lets_its_store_keep_the_payloads()
     {
-        var (c, keys) = Filled(2, level: level);
+        var (c, keys) = Filled(2);
         List<StoreChange> written = [];
         c.Cluster.OnWrite = written.AddRange;
 
         c.Expect<Stored>(Swap(c, keys));
 
         c.Run(0.1);
-        Assert.Equal(expected, written.Count(static change => change is StoreChange.PutRecord { IsReindexed: true }));
+        Assert.Equal(3 * 2, written.Count(static change => change is StoreChange.PutRecord { IsReindexed: true }));
     }
 
-    private static (ConsistentCluster Cluster, Key[] Keys) Filled(
-        int count, ulong seed = 1, int level = FormatLevel.Newest)
+    private static (ConsistentCluster Cluster, Key[] Keys) Filled(int count, ulong seed = 1)
     {
-        var c = new ConsistentCluster(seed: seed, level: level);
+        var c = new ConsistentCluster(seed: seed);
         Key[] keys = [.. Enumerable.Range(0, 10_000).Select(static i => KeyOf($"{i}"))
             .Where(key => c.Cluster.Ring.PartitionOf(key).Index == 0).Take(count)];
         foreach (var key in keys) c.Put(c.Node(0), "old", key);

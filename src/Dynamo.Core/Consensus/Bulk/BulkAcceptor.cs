@@ -5,9 +5,6 @@ namespace Dynamo.Core.Consensus;
 /// <summary>Votes on all keys of a <see cref="BulkVote"/> or on none, by the rules of <see cref="Acceptor"/>.</summary>
 internal static class BulkAcceptor
 {
-    /// <summary>The protocol level from which a store may keep the payloads of the rows of a swap.</summary>
-    public const int ReindexLevel = 13;
-
     public static void OnVote(ConsensusNode node, ConsensusGroup group, NodeId from, BulkVote vote)
     {
         if (node.IsStoreOverloaded || ReadForVote(node, group, vote) is not { } rows)
@@ -48,7 +45,7 @@ internal static class BulkAcceptor
                 SkipsCache = vote.IsAccept,
                 IsBulk = isBulk,
                 IsPromise = isBulk && !vote.IsAccept,
-                IsReindexed = isBulk && vote.IsAccept && node.View.FormatLevel >= ReindexLevel,
+                IsReindexed = isBulk && vote.IsAccept,
             });
             if (group.IsServing) group.Reaper.Track(key, row);
         }

@@ -88,12 +88,11 @@ internal sealed class IndexTable(Connection connection)
     }
 
     /// <summary>Adds or removes an index row, unless that has been done.</summary>
-    public void Write(TermChange change)
+    public void Write(RecordRow id, string field, ReadOnlySpan<byte> term, bool isNew)
     {
-        var ((partition, key), term, isNew) = change;
+        var (partition, key) = id;
         (isNew ? _put ??= connection.Prepare("INSERT OR IGNORE INTO term VALUES (?1, ?2, ?3, ?4)") : DeleteTerm)
-            .Bind(1, GetOrAddFieldId(key, term.Field)).Bind(2, term.Term).Bind(3, key.Name).Bind(4, partition.Index)
-            .Run();
+            .Bind(1, GetOrAddFieldId(key, field)).Bind(2, term).Bind(3, key.Name).Bind(4, partition.Index).Run();
     }
 
     /// <summary>Returns the index row that a stored record has for a term, or null if it lacks the term.</summary>

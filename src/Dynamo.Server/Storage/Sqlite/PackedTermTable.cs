@@ -41,13 +41,9 @@ internal sealed class PackedTermTable
         }
     }
 
-    /// <summary>Returns all index rows in order.</summary>
-    public IEnumerable<(RecordRow Id, IndexedTerm Term)> All() => _entries.From(default).Select(at =>
-    {
-        var entry = Entry.Of(_entries[at]);
-        var term = new IndexedTerm(Encoding.UTF8.GetString(entry.Field), entry.Term.ToArray(), long.MaxValue);
-        return (RowOf(_entries[at]), term);
-    });
+    /// <summary>Returns all index rows in order, without their fields.</summary>
+    public IEnumerable<(RecordRow Id, byte[] Term)> All() =>
+        _entries.From(default).Select(at => (RowOf(_entries[at]), Entry.Of(_entries[at]).Term.ToArray()));
 
     /// <summary>Adds or removes an index row, and returns whether that has changed the set.</summary>
     public bool Set(RecordRow id, string name, ReadOnlySpan<byte> term, bool isPresent)

@@ -8,7 +8,7 @@ namespace Dynamo.Storage;
 ///   large   id | sum | bytes                                          large bodies, see LargeBodies
 ///   field   id | b | name | sum                                       index fields, and
 ///   term    f | t | n | p                                             their terms, see IndexTable
-///   staged  b | field | t | n | p                                     changes that may be missing, see IndexWriter
+///   staged  id | b | t | n | p | state                                changes that term may lack, see IndexWriter
 ///   lease   p | sum | generation | upto
 ///   cell    name | sum | bytes
 ///   tally   one row: open count, record count, tombstone count
@@ -54,7 +54,7 @@ internal static class Schema
     /// <summary>The <see cref="CapturedVersion"/> while the redo log holds writes.</summary>
     public const int CapturedVersionWithRedoLog = 13;
 
-    /// <summary>The format that replaces the earlier ones for good once a row has been reindexed.</summary>
+    /// <summary>The format that replaces the earlier ones for good once an item's terms have been staged.</summary>
     /// <remarks>It adds the table <c>staged</c>, and rows that keep the large body of an earlier version.</remarks>
     public const int ReindexedVersion = 14;
 

@@ -3,9 +3,11 @@ using Dynamo.Core.Replication;
 namespace Dynamo.Storage;
 
 // Secondary index queries and repair.
-public sealed partial class SqliteEngine
+public sealed partial class SqliteEngine : IReindexingStore
 {
     public long KeysToIndex => _migrator.KeysLeft;
+
+    void IReindexingStore.AllowReindexedFormat() => _staged.IsAllowed = true;
 
     /// <remarks>
     /// An index row whose record lacks the term is skipped and repaired in the background. A corrupt record keeps its

@@ -71,7 +71,8 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner, IRowCach
             _discardStamps = new DiscardStamps(first);
             _hintCounts = HintCounts.Read(first);
             _totals = new StoreTotals(first);
-            _staged = IndexWriter.Recover(first);
+            _staged = new StagedTerms { IsStoreCold = () => ReadLatency.IsCold };
+            IndexWriter.Recover(first, _staged);
             scanned = FormatMigrator.ReadProgress(first);
         }
 

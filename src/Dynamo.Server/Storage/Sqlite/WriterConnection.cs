@@ -20,6 +20,7 @@ internal sealed class WriterConnection : Connection
     private readonly RowCache _cache;
     private readonly Memtable _memtable;
     private readonly LargeBodies _bodies;
+    private readonly StagedTerms _staged;
     private readonly IndexWriter _index;
     private readonly Func<long> _nextLargeId;
     private Statement? _selectRecord;
@@ -35,7 +36,8 @@ internal sealed class WriterConnection : Connection
         _memtable = memtable;
         _nextLargeId = nextLargeId;
         _bodies = new LargeBodies(this);
-        _index = new IndexWriter(this, staged);
+        _staged = staged;
+        _index = new IndexWriter(this, staged, () => RaiseFormat(Schema.ReindexedVersion));
         try
         {
             // Automatic checkpoints are off: Checkpointer runs them on its own thread, so that no put waits.
@@ -130,7 +132,7 @@ internal sealed class WriterConnection : Connection
         {
             case StoreChange.PutRecord { IsPromise: true } put when TryPutPromise(put):
                 break;
-            case StoreChange.PutRecord { IsReindexed: true } put when TryPutReindexed(put):
+            case StoreChange.PutRecord { IsReindexed: true } put when _staged.IsAllowed && TryPutReindexed(put):
                 break;
             case StoreChange.PutRecord put:
                 PutRecord(new RecordRow(put.Partition, put.Key), put.Stored, put.SkipsCache);
@@ -197,7 +199,7 @@ internal sealed class WriterConnection : Connection
         }
 
         var terms = IndexRows.TermsOf(RecordCodec.ToBytes(stored.Record));
-        if (kind == RowKind.Indexed || large is not null) _index.Change(new RecordRow(partition, key), [], terms);
+        if (kind == RowKind.Indexed || large is not null) _index.Mend(new RecordRow(partition, key), terms);
         // A logged record is about to replace the row, and the cache must not receive the older one.
         if (kind == RowKind.Indexed || _memtable.Find(new RecordRow(partition, key)) is not null) return;
         if (large is null)
@@ -273,23 +275,23 @@ internal sealed class WriterConnection : Connection
         return true;
     }
 
-    // Stages the changes of the index, and keeps a large body that has the same payload. A logged record may have moved
-    // within an index that is being read, whose outdated row should not linger.
+    // Keeps a large body that has the same payload. A logged record is newer than the row, and may have moved within an
+    // index that is being read.
     private bool TryPutReindexed(StoreChange.PutRecord put)
     {
         var (id, stored) = (new RecordRow(put.Partition, put.Key), put.Stored);
         if (_memtable.Find(id) is not null || ReadPrevious(id) is not { } previous) return false;
-        RaiseFormat(Schema.ReindexedVersion);
         var size = previous.Size;
         if (previous.Large is { } large && _bodies.KeepFor(stored.Record, large, _scratch) is var (outline, kept))
         {
+            RaiseFormat(Schema.ReindexedVersion);
             var terms = IndexRows.TermsOf(outline);
-            _index.Change(id, previous.Terms, terms, mayStage: true);
+            _index.Change(id, previous.Terms, terms, isReindexed: true);
             Store(id.Partition, id.Key, stored, terms.Count > 0 ? RowKind.Indexed : RowKind.Plain, outline, kept);
         }
         else
         {
-            size = Replace(id, previous, stored, mayStage: true).Size;
+            size = Replace(id, previous, stored, isReindexed: true).Size;
         }
 
         _changed.Add((id, null));
@@ -311,19 +313,20 @@ internal sealed class WriterConnection : Connection
         _counts.Replace(id, visible, null);
     }
 
-    private PackedRow Replace(RecordRow id, PreviousRow? previous, StoredRecord stored, bool mayStage = false)
+    private PackedRow Replace(RecordRow id, PreviousRow? previous, StoredRecord stored, bool isReindexed = false)
     {
         // The row outlives the scratch buffer's content, so it needs the record's own encoding.
         var body = RecordCodec.ToBytes(stored.Record, _scratch);
         var row = PackedRow.Of(stored, _terms, _scratch);
-        Release(id, previous, _terms.ToArray(), mayStage);
+        Release(id, previous, _terms.ToArray(), isReindexed);
         var (inline, large) = Store(stored.Record, body);
         Store(id.Partition, id.Key, stored, row.Kind, inline, large);
         return row;
     }
 
     // Removes the large body of a row that is about to be replaced or deleted, and gives the row its new index terms.
-    private void Release(RecordRow id, PreviousRow? previous, IReadOnlyList<IndexedTerm> terms, bool mayStage = false)
+    private void Release(
+        RecordRow id, PreviousRow? previous, IReadOnlyList<IndexedTerm> terms, bool isReindexed = false)
     {
         if (previous?.Large is { } large)
         {
@@ -331,7 +334,7 @@ internal sealed class WriterConnection : Connection
             _cache.Large.Remove(LargeBodies.IdIn(large));
         }
 
-        _index.Change(id, previous?.Terms ?? [], terms, mayStage);
+        _index.Change(id, previous?.Terms ?? [], terms, isReindexed);
     }
 
     private void RaiseFormat(int needed)

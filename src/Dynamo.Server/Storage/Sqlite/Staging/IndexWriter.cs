@@ -1,56 +1,62 @@
 using System.Diagnostics;
-using System.Text;
+using System.Runtime.InteropServices;
 
 namespace Dynamo.Storage;
 
-/// <summary>Changes index rows in the writer's transactions, either at once or through <see cref="StagedTerms"/>.</summary>
+/// <summary>Changes index rows in the writer's transactions, at once or through <see cref="StagedTerms"/>.</summary>
 /// <remarks>
-/// The table <c>staged</c> lists the rows that have had a staged change since the last complete merge. It is only
-/// appended to, and does not say what the change was: after a restart, the record decides whether the row belongs.
+/// The table <c>staged</c> is a log of the changes since the last complete merge. It also has those that went straight
+/// to the index meanwhile, or a restart would undo them with an earlier one.
 /// </remarks>
-internal sealed class IndexWriter(Connection connection, StagedTerms staged)
+/// <param name="connection">The writer's connection.</param>
+/// <param name="staged">The store's staged changes.</param>
+/// <param name="raiseFormat">Raises the database to <see cref="Schema.ReindexedVersion"/>.</param>
+internal sealed class IndexWriter(Connection connection, StagedTerms staged, Action raiseFormat)
 {
-    public const string Table = "CREATE TABLE IF NOT EXISTS staged (b BLOB NOT NULL, field TEXT NOT NULL, "
-        + "t BLOB NOT NULL, n BLOB NOT NULL, p INTEGER NOT NULL)";
+    public const string Table = "CREATE TABLE staged (id INTEGER PRIMARY KEY, b BLOB NOT NULL, t BLOB NOT NULL, "
+        + "n BLOB NOT NULL, p INTEGER NOT NULL, state INTEGER NOT NULL)";
 
     private readonly IndexTable _table = new(connection);
-    private readonly List<(TermChange Change, bool IsStaged)> _uncommitted = [];
+    private readonly List<StagedChange> _uncommitted = [];
     private Statement? _append;
     private bool _endsMerge;
 
-    /// <summary>Returns the changes that the previous run has not merged, and possibly some that it has.</summary>
-    public static StagedTerms Recover(Connection connection)
+    /// <summary>Stages the changes that the previous run has not merged, and possibly some that it has.</summary>
+    public static void Recover(Connection connection, StagedTerms staged)
     {
-        var staged = new StagedTerms();
-        if (connection.Number("PRAGMA user_version") < Schema.ReindexedVersion) return staged;
-        var table = new IndexTable(connection);
-        using var rows = new Statement(connection.Handle, "SELECT b, field, t, n, p FROM staged");
+        if (connection.Number("PRAGMA user_version") < Schema.ReindexedVersion) return;
+        using var rows = new Statement(connection.Handle, "SELECT b, t, n, p, state FROM staged ORDER BY id");
         while (rows.Step())
         {
-            if (!Key.TryRead(rows.Bytes(0), rows.Bytes(3), out var key)) continue;
-            var id = new RecordRow(new PartitionId(unchecked((int)rows.Number(4))), key);
-            var term = new IndexedTerm(Encoding.UTF8.GetString(rows.Bytes(1)), rows.Bytes(2).ToArray(), long.MaxValue);
-            var isNew = table.RowFor(id, term.Field, new IndexPlace(term.Term, key.Name.ToArray())) is not null;
-            staged.Apply([(new TermChange(id, term, isNew), true)]);
+            if (!Key.TryRead(rows.Bytes(0), rows.Bytes(2), out var key)) continue;
+            var id = new RecordRow(new PartitionId(unchecked((int)rows.Number(3))), key);
+            staged.Apply([new StagedChange(id, rows.Bytes(1).ToArray(), (TermState)rows.Number(4))]);
         }
-
-        return staged;
     }
 
     /// <summary>Updates the index rows of a key whose terms change.</summary>
     /// <param name="id">The record's row.</param>
     /// <param name="before">The terms of its row in the database.</param>
     /// <param name="after">Its new terms.</param>
-    /// <param name="mayStage">Whether the changes may wait, which needs <see cref="Schema.ReindexedVersion"/>.</param>
+    /// <param name="isReindexed">Whether no query reads the terms that it loses, so that their rows may linger.</param>
     public void Change(
-        RecordRow id, IReadOnlyList<IndexedTerm> before, IReadOnlyList<IndexedTerm> after, bool mayStage = false)
+        RecordRow id, IReadOnlyList<IndexedTerm> before, IReadOnlyList<IndexedTerm> after, bool isReindexed = false)
     {
         if (before.Count + after.Count == 0) return;
         foreach (var (term, isNew) in TermChanges.Between(before, after))
         {
-            if (mayStage && !staged.IsMerging) Stage(new TermChange(id, term, isNew));
-            else Write(new TermChange(id, term, isNew));
+            // A merge would read the pages of a cold index one by one, whereas a flush prefetches them.
+            if (term.Field == IndexedValue.Field && staged is { IsAllowed: true, IsMerging: false }
+                && (isReindexed || (isNew && !staged.IsStoreCold())))
+                Append(new StagedChange(id, term.Term, isNew ? TermState.ToAdd : TermState.ToRemove));
+            else Write(id, term, isNew);
         }
+    }
+
+    /// <summary>Adds those of a record's index rows that are missing.</summary>
+    public void Mend(RecordRow id, IReadOnlyList<IndexedTerm> terms)
+    {
+        foreach (var term in terms) Write(id, term, isNew: true);
     }
 
     /// <inheritdoc cref="IndexTable.Remove"/>
@@ -64,7 +70,8 @@ internal sealed class IndexWriter(Connection connection, StagedTerms staged)
         {
             if (_uncommitted.Count == maxRows || (_uncommitted.Count > 0 && Stopwatch.GetElapsedTime(began) > maxTime))
                 return;
-            Write(change);
+            _table.Write(change.Id, IndexedValue.Field, change.Term, isNew: change.State == TermState.ToAdd);
+            _uncommitted.Add(change with { State = TermState.Written });
         }
 
         connection.Execute("DELETE FROM staged");
@@ -74,7 +81,7 @@ internal sealed class IndexWriter(Connection connection, StagedTerms staged)
     /// <summary>Shows the transaction's changes to readers.</summary>
     public void OnCommitted()
     {
-        if (_uncommitted.Count > 0) staged.Apply(_uncommitted);
+        if (_uncommitted.Count > 0) staged.Apply(CollectionsMarshal.AsSpan(_uncommitted));
         if (_endsMerge) staged.OnMerged();
         _uncommitted.Clear();
         _endsMerge = false;
@@ -87,18 +94,20 @@ internal sealed class IndexWriter(Connection connection, StagedTerms staged)
         _table.ClearFieldCache();
     }
 
-    private void Stage(TermChange change)
+    private void Write(RecordRow id, IndexedTerm term, bool isNew)
     {
-        var ((partition, key), term, _) = change;
-        (_append ??= connection.Prepare("INSERT INTO staged VALUES (?1, ?2, ?3, ?4, ?5)"))
-            .Bind(1, key.BucketUtf8).Bind(2, term.Field).Bind(3, term.Term).Bind(4, key.Name).Bind(5, partition.Index)
-            .Run();
-        _uncommitted.Add((change, true));
+        _table.Write(id, term.Field, term.Term, isNew);
+        if (term.Field == IndexedValue.Field && (_uncommitted.Count > 0 || staged.Bytes > 0))
+            Append(new StagedChange(id, term.Term, TermState.Written));
     }
 
-    private void Write(TermChange change)
+    private void Append(StagedChange change)
     {
-        _table.Write(change);
-        if (_uncommitted.Count > 0 || staged.Bytes > 0) _uncommitted.Add((change, false));
+        raiseFormat();
+        var ((partition, key), term, state) = change;
+        (_append ??= connection.Prepare("INSERT INTO staged VALUES (NULL, ?1, ?2, ?3, ?4, ?5)"))
+            .Bind(1, key.BucketUtf8).Bind(2, term).Bind(3, key.Name).Bind(4, partition.Index).Bind(5, (long)state)
+            .Run();
+        _uncommitted.Add(change);
     }
 }
