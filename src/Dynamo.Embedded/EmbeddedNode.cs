@@ -74,7 +74,11 @@ internal sealed class EmbeddedNode : IDisposable
         if (StoreInfo.Of(store).Id is null)
             store.Enqueue([StoreInfo.Assign(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)), 0)], static _ => { });
         var entropy = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8));
-        var settings = DynamoDb.StoredVectors.AddTo(options.Settings) with { FinalizesUpgrades = true };
+        var settings = DynamoDb.StoredVectors.AddTo(options.Settings) with
+        {
+            FinalizesUpgrades = true,
+            Address = network.Address,
+        };
         _node = new DynamoNode(self, bootstrap, ContextCodec.For(bootstrap), store, settings, entropy, _backup)
         {
             MonotonicTime = () => options.Time.GetElapsedTime(0),

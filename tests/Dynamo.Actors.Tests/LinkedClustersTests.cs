@@ -65,6 +65,38 @@ public sealed class LinkedClustersTests
     }
 
     [Fact]
+    public async Task A_cluster_replicates_while_one_node_keeps_its_address_and_a_copy_of_its_disks_does_not()
+    {
+        await using var here = LoopbackCluster.Of(2, "here");
+        await using var there = LoopbackCluster.Of(1, "there");
+        await Task.WhenAll(here.StartAll(), there.StartAll());
+        await Link(here, there);
+        var (moved, copied) = (Key.Of("b", "moved"), Key.Of("b", "copied"));
+
+        await Move(2);
+        await Eventually("the moved node is connected", () => here[2].View.RemoteCluster is { Error: null });
+        Assert.IsType<Stored>(await here[2].Execute(Put(moved, "v")));
+        await AwaitValue(there[1], moved, "v");
+
+        await Move(1, 2);
+        Assert.IsType<Stored>(await here[1].Execute(Put(copied, "v")));
+        await Eventually("the copy is detected, or its write arrives", async () =>
+            (IsHeld(here[1]) && IsHeld(here[2])) || await there[1].Execute(Get(copied)) is Found);
+        Assert.IsType<NotFound>(await there[1].Execute(Get(copied)));
+
+        async Task Move(params int[] nodes)
+        {
+            await Task.WhenAll(here.Kill(1), here.Kill(2));
+            var endpoints = LoopbackCluster.FreePorts([.. nodes.Select(LoopbackCluster.Name)]);
+            here.Endpoints = here.Endpoints.SetItems(endpoints);
+            await here.StartAll();
+        }
+
+        static bool IsHeld(DynamoSystem node) =>
+            node.Link.Progress?.Problem.Contains("may be a copy", StringComparison.Ordinal) == true;
+    }
+
+    [Fact]
     public async Task One_side_connecting_is_sufficient_and_the_link_ID_must_match()
     {
         await using var here = LoopbackCluster.Of(2, "here");

@@ -42,6 +42,7 @@ public sealed class MetadataNameTests
             ("identity", StoreInfo.IdEntryName),
             ("level", MembershipMachine.LevelEntryName),
             ("link-contexts", Constant(typeof(RemoteContextKeys), "EntryName")),
+            ("link-origin", LinkOrigin.MetadataName),
             ("marks/node1", PeerMarks.MetadataName(new NodeId("node1"))),
             ("membership", MembershipMachine.MetadataName),
             ("properties", Gossip.PropertiesEntryName),

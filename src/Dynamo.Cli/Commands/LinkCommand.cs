@@ -148,12 +148,16 @@ internal static class LinkCommand
             if (localCluster.Link?.Name != linkName)
                 throw Failure($"The cluster is not linked with {linkName}"
                     + (localCluster.Link is { } other ? $", but with {other.Name}." : "."));
-            string? remoteError = null;
+
+            // In a copy, the remote side of the link belongs to the original. A resume declares that this is no copy.
+            var isLocalOnly = localCluster.Link.MayBeCopy && verb != "resume";
+            var remoteError = isLocalOnly ? $"{DiskCopy.Reason} {linkName} was not changed." : null;
             try
             {
                 // Contact the remote cluster first: removing the link locally discards its addresses.
-                using var remote = await local.ConnectToRemote(remoteAccess.Read(parse), cancel);
-                if (remote.Cluster.Link is { } reverse && reverse.Cluster == localCluster.Id) await remote.Change(verb, RequestBody(reverse.Name), cancel);
+                using var remote = isLocalOnly ? null : await local.ConnectToRemote(remoteAccess.Read(parse), cancel);
+                if (remote?.Cluster.Link is { } reverse && reverse.Cluster == localCluster.Id)
+                    await remote.Change(verb, RequestBody(reverse.Name), cancel);
             }
             catch (CommandFailure failure)
             {
@@ -163,7 +167,11 @@ internal static class LinkCommand
             await local.Change(verb, RequestBody(linkName), cancel);
             if (session.WantsJson(parse)) session.Terminal.Json(new { Name = linkName, Both = remoteError is null, Error = remoteError });
             else session.Terminal.Text.WriteLine($"The link with {linkName} {done}{(remoteError is null ? "" : " on this side")}.");
-            if (remoteError is not null) session.Terminal.Error.WriteLine($"{remoteError} Run 'dynamo link {verb} {ClusterLink.NameFor(localCluster.Name)}' on the remote cluster too, using its name for this cluster.");
+            if (remoteError is null) return ExitCode.Success;
+            session.Terminal.Error.WriteLine(
+                $"{remoteError} {(isLocalOnly ? "Unless this is a copy, run" : "Run")} 'dynamo link {verb} "
+                + $"{ClusterLink.NameFor(localCluster.Name)}' on the remote cluster too, using its name for this "
+                + "cluster.");
             return ExitCode.Success;
         });
 
@@ -260,7 +268,7 @@ internal static class LinkCommand
             if (link.Problem is not null) terminal.Text.WriteLine($"! {local.Cluster.Name}: {link.Problem}");
             if (reverse?.Problem is not null) terminal.Text.WriteLine($"! {link.Name}: {reverse.Problem}");
             if (remoteError is not null) terminal.Text.WriteLine(isRemoteQueried || link.Problem is not null ? $"! {remoteError}" : remoteError);
-            if (!isRemoteQueried && link.Problem is not null && !link.Paused)
+            if (!isRemoteQueried && link is { Problem: not null, Paused: false, MayBeCopy: false })
                 terminal.Text.WriteLine($"Both clusters keep serving requests, and catch up when they reconnect. If {link.Name} is permanently lost, run 'dynamo link remove {link.Name}'.");
             foreach (var (cluster, node) in unresponsive)
                 terminal.Text.WriteLine($"! {cluster}: {node} is unresponsive and may hold writes that have not been replicated.");

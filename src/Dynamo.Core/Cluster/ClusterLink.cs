@@ -61,3 +61,15 @@ internal sealed record ClusterLink(string Name, string ClusterId, ulong Id, stri
     internal static ClusterLink Read(ref WireReader from) =>
         new(from.Text(MaxNameLength), from.Text(MaxIdBytes), from.Fixed64(), from.Text(MaxAddressBytes)) { IsPaused = from.Bool() };
 }
+
+/// <summary>The reason why a node neither sends nor accepts messages over its link.</summary>
+internal enum LinkHold
+{
+    None,
+
+    /// <summary>The node has yet to learn from its peers whether their addresses are new.</summary>
+    Checking,
+
+    /// <summary>No node is known to have kept its address; see <see cref="DiskCopy"/>.</summary>
+    NewAddresses,
+}

@@ -191,6 +191,9 @@ public sealed record NodeSettings
     /// <summary>The nodes in <c>dynamo.node.contacts</c>, or null in a runtime without that setting.</summary>
     internal IReadOnlyList<NodeId>? Contacts { get; init; }
 
+    /// <summary>The address at which other nodes reach this one, or null in a runtime without addresses.</summary>
+    internal string? Address { get; init; }
+
     /// <summary>Whether the only initial member rejects its first join unless it has <see cref="Contacts"/>.</summary>
     internal bool RequiresContacts { get; init; } = true;
 

@@ -127,8 +127,12 @@ internal sealed record RingState(
     internal bool MayLackType(string name) => IsAsking || IsUnconfirmed || (IsUnfilled && AgreedLevel == 0)
         || NotServingReason.Length > 0 || CommittedTypes.ContainsKey(name);
 
-    /// <summary>The linked remote cluster, or null if there is none or the link is being changed.</summary>
-    internal ClusterLink? Link => Settled.Link is { } link && (Next is null || link.Equals(Next.Link)) ? link : null;
+    /// <inheritdoc cref="Core.Contracts.LinkHold"/>
+    internal LinkHold LinkHold { get; init; }
+
+    /// <summary>The linked remote cluster, or null if there is none or the link is being changed or held.</summary>
+    internal ClusterLink? Link =>
+        LinkHold == LinkHold.None && Settled.Link is { } link && (Next is null || link.Equals(Next.Link)) ? link : null;
 
     /// <summary>The link, even while it is being created, changed or removed; null if there is none.</summary>
     internal ClusterLink? AnyLink => Next?.Link ?? Settled.Link;

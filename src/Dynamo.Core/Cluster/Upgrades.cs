@@ -21,7 +21,7 @@ internal static class Upgrades
         "Transactions that send one message to each node for all their keys",
         "Transactional reads of missing keys that write nothing",
         "Consistent queries of a local index that do not read the whole item collection",
-        "Keeping a copy of a region's disks away from its peer regions",
+        "Keeping a copy of a cluster's disks away from its peer regions and its linked cluster",
         "Traces that continue from the .NET client to the node",
     ];
 

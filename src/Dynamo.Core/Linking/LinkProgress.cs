@@ -45,12 +45,16 @@ internal sealed record LinkStanding(ImmutableArray<string> Addresses)
     /// <summary>The nodes of the remote cluster that it reports as unreachable, by their names there.</summary>
     public ImmutableArray<NodeId> RemoteUnreachable { get; init; } = [];
 
+    /// <summary>Whether the node holds the link because all nodes have new addresses.</summary>
+    public bool MayBeCopy { get; init; }
+
     /// <summary>Returns a node's link status.</summary>
     public static LinkStanding Of(ClusterView view, ImmutableArray<string> addresses, LinkProgress? progress, TimeSpan behind) =>
         new(addresses)
         {
             Progress = progress,
             Behind = behind,
+            MayBeCopy = view.Rings?.LinkHold == LinkHold.NewAddresses,
             Buckets = LinkCompatibility.Of(view.Buckets),
             RemoteUnreachable = view.RemoteCluster is { } remote ? [.. remote.Unreachable.Select(RemoteCluster.UnqualifiedNameOf)] : [],
         };

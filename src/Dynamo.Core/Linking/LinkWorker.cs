@@ -46,7 +46,7 @@ internal sealed class LinkWorker
         _link is null ? Instant.Never : Instant.Min(Instant.Min(_pollAt, _standby.Deadline), SendingDeadline);
 
     /// <summary>This node's replication backlog, or null if there is no link.</summary>
-    public LinkProgress? Progress => _link is null ? null : new LinkProgress(_link.Name)
+    public LinkProgress? Progress => _link is null ? ProgressOfCopy : new LinkProgress(_link.Name)
     {
         Problem = _peers.Remote is not { } remote ? $"No node of {_link.Name} is responding."
             : remote.Error is { } error ? error.Message
@@ -58,6 +58,13 @@ internal sealed class LinkWorker
         Pairs = _comparisons.TreesLeft,
         Since = _sender.OldestChange,
     };
+
+    private LinkProgress? ProgressOfCopy =>
+        _view?.Rings is not { LinkHold: LinkHold.NewAddresses, AnyLink.Name: var name } ? null : new LinkProgress(name)
+        {
+            Problem = $"{DiskCopy.Reason} In a copy, run 'dynamo link remove {name}', which changes only the copy. "
+                + $"If the cluster has moved, run 'dynamo link resume {name}'.",
+        };
 
     private bool IsOpen => _peers.Remote is { IsOpen: true };
 
@@ -166,6 +173,7 @@ internal sealed class LinkWorker
 
     private string? BarrierObstacle()
     {
+        if (ProgressOfCopy is { } copy) return copy.Problem;
         if (_link is null || _view is not { } view)
             return "The cluster is not linked, or not every node knows of the latest change to the link.";
         if (_peers.Remote is not { Error: null } remote) return Progress!.Problem;

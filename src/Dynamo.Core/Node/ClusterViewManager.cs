@@ -28,6 +28,8 @@ internal sealed class ClusterViewManager : INodeMachine
     private readonly NValWatch _nVals;
     private readonly Healer _healer;
     private readonly RollbackWatch _watch;
+    private readonly LinkOrigin _linkOrigin;
+    private readonly Func<NodeId, bool> _isReachable;
 
     // Property requests waiting for the next broadcast, and those waiting for a write, keyed by Gossip's request id.
     private readonly List<(RequestId Request, string Bucket, BucketProperties? Properties)> _pendingChanges = [];
@@ -67,6 +69,8 @@ internal sealed class ClusterViewManager : INodeMachine
         };
         _healer = new Healer(self, store, settings, hasVoterId: Membership.VoterId != 0);
         _watch = new RollbackWatch(store, settings, hasVoterId: Membership.VoterId != 0, seed);
+        _linkOrigin = new LinkOrigin(store, settings);
+        _isReachable = _detector.IsReachable;
         _nVals = new NValWatch(Membership, _gossip, settings);
         _gossip.BeforeWrite = _nVals.OnProperties;
         _requests = new PropertyRequests(_gossip, bootstrap.ClusterId, settings)
@@ -108,7 +112,8 @@ internal sealed class ClusterViewManager : INodeMachine
             Membership.State.IsBelowFloor ? Instant.Never : ServingDeadline));
 
     private Instant ServingDeadline => Instant.Min(
-        Instant.Min(_watch.Deadline, _clocks.Deadline), Instant.Min(_gossip.Deadline, FinalizationDeadline));
+        Instant.Min(_watch.Deadline, _clocks.Deadline),
+        Instant.Min(Instant.Min(_gossip.Deadline, _linkOrigin.Deadline), FinalizationDeadline));
 
     private Instant FinalizationDeadline =>
         _finalizations.Count == 0 ? Instant.Never : _finalizations.Min(static request => request.Deadline);
@@ -159,6 +164,9 @@ internal sealed class ClusterViewManager : INodeMachine
         {
             case Destination.Membership when message is RemoteStatusChanged seen:
                 (_remoteCluster, _revision) = (seen.Remote, -1);
+                break;
+            case Destination.Membership when message is LinkOriginNotice notice:
+                _linkOrigin.OnNotice(from, notice, effects);
                 break;
             case Destination.Membership when message is DurabilityReply reply:
                 foreach (var creation in _creations) creation.OnReply(from, reply);
@@ -228,6 +236,7 @@ internal sealed class ClusterViewManager : INodeMachine
         _nVals.OnTime(now, effects);
         _healer.OnTime(now, effects);
         _watch.OnTime(now, effects);
+        _linkOrigin.OnTime(Membership.State, Peers, now, effects);
         if (HasPendingChanges && now >= _gossip.NextBroadcastAt) ApplyPropertyChanges(now, effects);
         AdvanceCreations(now, effects);
         AdvanceFinalizations(now, effects);
@@ -238,6 +247,7 @@ internal sealed class ClusterViewManager : INodeMachine
     {
         _healer.OnWritten(id, result);
         _watch.OnWritten(id, result, effects);
+        _linkOrigin.OnWritten(id, result, now);
         if (MembershipMachine.OwnsWrite(id)) Membership.OnWritten(id, result, effects);
         foreach (var (request, error) in _gossip.OnWritten(id, result))
             if (_awaitingWrite.Remove(request, out var waiting))
@@ -412,12 +422,14 @@ internal sealed class ClusterViewManager : INodeMachine
         var buckets = EffectiveProperties();
         if (_wasRefreshing != _gossip.IsRefreshing) _revision = -1;
         _wasRefreshing = _gossip.IsRefreshing;
+        _linkOrigin.Review(Membership.State, Membership.History, Peers, _isReachable);
         if (_revision == _detector.Revision && View is { } view && ReferenceEquals(view.Buckets, buckets)
             && ReferenceEquals(view.Out, _healer.Out) && view.Impaired == Fitness.Impaired
-            && (view.Rings!.Trust, view.Rings.RollbackDetectedAt) == (_watch.Trust, _watch.DetectedAt)
+            && view.Rings!.LinkHold == _linkOrigin.Hold
+            && (view.Rings.Trust, view.Rings.RollbackDetectedAt) == (_watch.Trust, _watch.DetectedAt)
             && view.Clock == _clocks.Verdict && view.Ways == _clocks.Ways && view.VoterId == Membership.VoterId) return;
         _revision = _detector.Revision;
-        var rings = Rings;
+        var rings = _linkOrigin.Hold == LinkHold.None ? Rings : Rings with { LinkHold = _linkOrigin.Hold };
         Invariant.Holds(rings.FormatLevel <= rings.WireLevel, "Stored data uses only a level that is active.");
         Invariant.Holds(
             View is null || (rings.FormatLevel >= View.FormatLevel && rings.WireLevel >= View.WireLevel),

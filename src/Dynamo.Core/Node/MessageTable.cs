@@ -194,6 +194,9 @@ internal static class MessageTable
         Wire(251, EncryptionGet.Read, To.Telemetry),
         Wire(252, EncryptionGetReply.Read, To.Telemetry),
 
+        // Copies of a linked cluster.
+        Wire(254, LinkOriginNotice.Read, static _ => new(To.Membership) { Level = LinkOrigin.Level }),
+
         // Messages that never leave their node.
         Local<CoordinateWrite>(static m => new(To.Replica, Request, m.Partition)),
         Local<CoordinateWriteReply>(To.Coordinator, Request),

@@ -51,8 +51,8 @@ internal sealed class OffsiteBackups(DynamoDbService service)
     /// <exception cref="TimelineEndedException">The cluster must not write to it.</exception>
     public async Task<Timeline> OpenOwn(OffsiteState state, CancellationToken cancel)
     {
-        if (state.Addresses is [_, ..] && !state.Addresses.Intersect(Addresses).Any())
-            throw new TimelineEndedException($"All nodes have new addresses, so this may be a copy. {StartAgain}");
+        if (DiskCopy.IsSuspected(state.Addresses, Addresses))
+            throw new TimelineEndedException($"{DiskCopy.Reason} {StartAgain}");
         await CheckGeneration(state);
         var timeline = await Open(state.Timeline, cancel);
         if (Settings.KeyFile is not null && !timeline.IsEncrypted)

@@ -10,8 +10,7 @@ internal sealed class TriggerOrigin(INodePort node)
     /// <summary>The value for <see cref="TriggerDefinition.Addresses"/>.</summary>
     public string[] Addresses => field ??= [.. Current.Order(StringComparer.Ordinal).Take(MaxStored)];
 
-    public bool IsCopy(TriggerDefinition trigger) =>
-        trigger.Addresses is not [] && !trigger.Addresses.Intersect(Current).Any();
+    public bool IsCopy(TriggerDefinition trigger) => DiskCopy.IsSuspected(trigger.Addresses, Current);
 
     /// <summary>Returns whether some, but not all, of the nodes are new since a trigger stored them.</summary>
     public bool IsOutdated(TriggerDefinition trigger) => !IsCopy(trigger) && Addresses.Except(trigger.Addresses).Any();

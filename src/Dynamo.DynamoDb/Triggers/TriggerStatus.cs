@@ -53,7 +53,7 @@ internal static class TriggerStatus
     public static string? WhyStopped(
         INodePort node, TableDefinition table, TriggerDefinition trigger, LogExtent extent, TriggerCursor[] cursors) =>
         FindGap(table, trigger, extent, cursors)
-        ?? (new TriggerOrigin(node).IsCopy(trigger) ? "All nodes have new addresses, so this may be a copy." : null);
+        ?? (new TriggerOrigin(node).IsCopy(trigger) ? DiskCopy.Reason : null);
 
     /// <summary>Returns the time for which a table's log must be kept for its triggers.</summary>
     public static async Task<TimeSpan> RetentionOf(DynamoDbService service, TableDefinition table)

@@ -98,6 +98,8 @@ public sealed partial class DynamoSystem
             options = options with { Settings = options.Settings with { UnsyncedSetting = unsynced } };
         if (options.IsDevelopment && store is MemoryEngine)
             options = options with { Settings = options.Settings with { UnsyncedSetting = null } };
+        var own = ((ExtendedActorSystem)system).Provider.DefaultAddress;
+        options = options with { Settings = options.Settings with { Address = $"{own.Host}:{own.Port}" } };
         // Loading an extension adds to the system's settings without a lock, so concurrent loads can lose defaults.
         _ = ClusterClientReceptionist.Get(system);
         var clock = new NodeClock(options.Time);

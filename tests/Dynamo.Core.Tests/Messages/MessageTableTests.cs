@@ -36,8 +36,8 @@ public sealed class MessageTableTests
     [Fact]
     public void Exactly_these_messages_wait_for_the_upgrade_to_be_finalized() =>
         Assert.Equal(
-            "CollectionTermsGet CollectionTermsReply EraVote StoreMark StoreMarkReply TombstoneCheckRefusal "
-            + "VoteReplies VoteRequests",
+            "CollectionTermsGet CollectionTermsReply EraVote LinkOriginNotice StoreMark StoreMarkReply "
+            + "TombstoneCheckRefusal VoteReplies VoteRequests",
             Names(static m => m.Describe().Level > FormatLevel.Floor));
 
     [Fact]

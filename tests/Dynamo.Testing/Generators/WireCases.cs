@@ -97,6 +97,7 @@ internal static class WireCases
         r => new ChangesGetReply(
             Any.Key(r).Bucket, new LogPosition(r.Next(), r.Next()), new LogPosition(r.Next(), r.Next()),
             Any.Many(r, 5, Name), r.Chance(0.5)),
+        r => new LinkOriginNotice(r.Next(), $"a:{r.Below(9999)}", r.Chance(0.5) ? "" : "b:9001", r.Chance(0.5)),
         r => new RemoteStatusGet(Any.Id(r), r.Next(), r.Next(), new Instant(r.Below(1 << 30))),
         r => new RemoteStatusReply(Any.Id(r), r.Next(), Any.Many(r, 5, Any.Node), Any.Many(r, 16, static x => (ushort)x.Below(5)), Any.Many(r, 3, Any.Node))
         {

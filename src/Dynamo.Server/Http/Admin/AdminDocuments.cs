@@ -119,6 +119,9 @@ internal sealed record LinkDocument(
 {
     /// <summary>The nodes that the remote cluster reports as unreachable.</summary>
     public IReadOnlyList<string> RemoteUnreachable { get; set; } = [];
+
+    /// <summary>Whether the link is not used, because all nodes have new addresses.</summary>
+    public bool MayBeCopy { get; init; }
 }
 
 /// <summary><c>/admin/link/barrier</c>: the status of a node's replication barrier.</summary>

@@ -53,11 +53,18 @@ internal static class LinkEndpoints
         // Pause and resume are idempotent: only one side may be paused, and resuming both must not fail on the other.
         if (kind is "pause" or "resume" && change is MembershipChange.Link { With: var same } && same == current.Latest.Link)
         {
-            await WriteStatus(ctx, 202).ConfigureAwait(false);
-            return;
+            if (kind == "pause" || ctx.Node.Link is not { MayBeCopy: true })
+            {
+                await WriteStatus(ctx, 202).ConfigureAwait(false);
+                return;
+            }
+
+            // Only a commit that resumes the link accepts the new addresses, and a commit must change something.
+            var pause = new MembershipChange.Link(same with { IsPaused = true }, origin);
+            error = await StageAndCommit(ctx.Node, current, pause, force: false, isDryRun: false).ConfigureAwait(false);
         }
 
-        error = await StageAndCommit(ctx.Node, current, change, body.Force, kind == "check").ConfigureAwait(false);
+        error ??= await StageAndCommit(ctx.Node, current, change, body.Force, kind == "check").ConfigureAwait(false);
         var response = error is null ? WriteStatus(ctx, 202) : MembershipEndpoints.Reject(ctx, error);
         await response.ConfigureAwait(false);
     }
@@ -142,6 +149,7 @@ internal static class LinkEndpoints
             Math.Round(linkStatus.Behind.TotalSeconds, 3), progress?.Keys ?? 0, progress?.Pairs ?? 0)
         {
             RemoteUnreachable = [.. linkStatus.RemoteUnreachable.Select(static node => node.Name)],
+            MayBeCopy = linkStatus.MayBeCopy,
         };
     }
 }

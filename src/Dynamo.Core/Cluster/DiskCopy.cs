@@ -1,0 +1,12 @@
+namespace Dynamo.Core.Contracts;
+
+/// <summary>The rule that tells a cluster from a copy of its disks, where no other party can call it back.</summary>
+internal static class DiskCopy
+{
+    /// <summary>The start of the message for a cluster that <see cref="IsSuspected"/>.</summary>
+    public const string Reason = "All nodes have new addresses, so this may be a copy.";
+
+    /// <summary>Returns whether some addresses of nodes have been stored, and no node has any of them now.</summary>
+    public static bool IsSuspected(IReadOnlyCollection<string> stored, IEnumerable<string> current) =>
+        stored.Count > 0 && !current.Any(stored.Contains);
+}
