@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Dynamo.Telemetry;
 using static Dynamo.DynamoDb.ApiException;
@@ -41,8 +42,8 @@ internal static class TableSummaries
             var tasks = TaskSummaries.Read(catalog.Store, all);
             var triggers = ReadTriggers(catalog.Store, all, archive);
             var states = all.Count == 0 ? null : await OrNull(catalog.Store.ReadStates()).ConfigureAwait(false);
-            List<TableSummary> summaries = [];
-            foreach (var table in all) summaries.Add(await Summarize(catalog, table, states).ConfigureAwait(false));
+            var replication = await ReadReplication(catalog.Store, all).ConfigureAwait(false);
+            var summaries = all.Select(table => Summarize(table, states, replication.GetValueOrDefault(table.Id)));
             var backups = await offsite.ConfigureAwait(false);
             var archived = archive is null ? [] : await archive.ConfigureAwait(false);
             var running = await tasks.ConfigureAwait(false);
@@ -88,8 +89,22 @@ internal static class TableSummaries
            select new DamagedBackup(backup.Name, backup.Archived!.Name, backup.BackupArn, backup.Archived.Damage!),
     ];
 
-    private static async Task<TableSummary> Summarize(
-        Catalog catalog, TableDefinition table, Dictionary<string, SweepState>? states)
+    // The tables are read concurrently, because an idle one may wait for an exchange with its peers.
+    private static async Task<ConcurrentDictionary<string, ReplicationSummary?>> ReadReplication(
+        TableStore store, IEnumerable<TableDefinition> tables)
+    {
+        ConcurrentDictionary<string, ReplicationSummary?> summaries = [];
+        await TableStore.ForEach(tables.Where(static table => table.Replicas is not null), Add, default)
+            .ConfigureAwait(false);
+        return summaries;
+
+        async Task Add(TableDefinition table) =>
+            summaries[table.Id] =
+                await ReplicaStatus.Summarize(store, table, store.Time.GetUtcNow()).ConfigureAwait(false);
+    }
+
+    private static TableSummary Summarize(
+        TableDefinition table, Dictionary<string, SweepState>? states, ReplicationSummary? replication)
     {
         var statistics = states?.GetValueOrDefault(table.Id, SweepState.Initial).Statistics;
         return new TableSummary(
@@ -106,8 +121,7 @@ internal static class TableSummaries
             HasStream = table.History?.Streams is [.., { Ends.IsEmpty: true }],
             HasRecovery = table.History?.RecoveryDays > 0,
             IsDeletionProtected = table.IsDeletionProtected,
-            Replication = await ReplicaStatus.Summarize(catalog.Store, table, catalog.Store.Time.GetUtcNow())
-                .ConfigureAwait(false),
+            Replication = replication,
         };
     }
 }

@@ -14,6 +14,9 @@ internal sealed class PeerLink(LocalReplica local, Replica peer)
     /// <summary>The number of local writes that have been announced to the peer.</summary>
     public long Announced { get; set; }
 
+    /// <summary>Whether the status is to be stored right after the next exchange.</summary>
+    public bool IsStatusAwaited { get; set; }
+
     public Congestion Pulls { get; } = new();
 
     public Congestion Syncs { get; } = new();

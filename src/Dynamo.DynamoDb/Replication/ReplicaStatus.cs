@@ -41,7 +41,7 @@ internal sealed record ReplicaStatus(DateTimeOffset At, ImmutableArray<PeerStatu
         string? error;
         try
         {
-            status = await Read(store, set);
+            status = await CurrentLag.Read(store, table);
             error = status is null ? "Replication has not started. Every node needs dynamo.dynamodb.peers."
                 : now - status.At > StaleAfter + status.Cycle
                     ? $"No node has reported since {status.At:u}. Every node needs dynamo.dynamodb.peers."
@@ -131,15 +131,8 @@ internal sealed record PeerStatus(ulong Id, DateTimeOffset At)
         Error = Error ?? RemoteError,
     };
 
-    // Every item fits into the default limit, so limits above it may differ.
-    private static string? FaultOf(Replica peer, ReplicaReport report, int maxValueBytes) =>
-        report.Error is { } error ? $"{peer.Region} reports: {error}"
-        : report.MaxValueBytes < Math.Min(maxValueBytes, NodeSettings.Standard.MaxValueBytes)
-            ? $"{peer.Region} stores values of at most {report.MaxValueBytes} bytes, and this region {maxValueBytes}, "
-                + "so a large item would stop replication. Set the same max-value-bytes in both."
-        : null;
-
-    private async Task<PeerStatus> Measure(TableLog log, DateTimeOffset now)
+    /// <summary>Measures the lag from the cursor that the peer has last confirmed.</summary>
+    public async Task<PeerStatus> Measure(TableLog log, DateTimeOffset now)
     {
         var extent = await log.ReadExtent();
         List<DateTimeOffset?> oldest = [Cursor is { Copy: null } ? null : BehindSince ?? now];
@@ -155,4 +148,12 @@ internal sealed record PeerStatus(ulong Id, DateTimeOffset At)
 
         return this with { At = now, BehindSince = oldest.Min(), BytesBehind = bytes };
     }
+
+    // Every item fits into the default limit, so limits above it may differ.
+    private static string? FaultOf(Replica peer, ReplicaReport report, int maxValueBytes) =>
+        report.Error is { } error ? $"{peer.Region} reports: {error}"
+        : report.MaxValueBytes < Math.Min(maxValueBytes, NodeSettings.Standard.MaxValueBytes)
+            ? $"{peer.Region} stores values of at most {report.MaxValueBytes} bytes, and this region {maxValueBytes}, "
+                + "so a large item would stop replication. Set the same max-value-bytes in both."
+        : null;
 }

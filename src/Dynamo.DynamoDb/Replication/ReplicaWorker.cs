@@ -107,6 +107,7 @@ internal sealed class ReplicaWorker(Replicator job, LocalReplica local, ReplicaS
         yield return (ReplicaSignals.NameOf(ReplicaSignal.Needed, local.Id), Wake);
         foreach (var (peer, link) in _links)
         {
+            yield return (ReplicaSignals.NameOf(ReplicaSignal.Measure, local.Id), () => Measure(peer, link));
             yield return (ReplicaSignals.NameOf(ReplicaSignal.Busy, peer), link.Follower.Sharing.OnBusy);
             yield return (ReplicaSignals.NameOf(ReplicaSignal.Busy, peer), Wake);
 
@@ -162,6 +163,13 @@ internal sealed class ReplicaWorker(Replicator job, LocalReplica local, ReplicaS
     {
         Volatile.Write(ref _wokenAt, Time.GetTimestamp());
         TakeTurn();
+    }
+
+    // Unlike a wake-up, this costs one exchange, so that monitoring does not keep the written tables busy.
+    private void Measure(ulong peer, PeerLink link)
+    {
+        link.IsStatusAwaited = true;
+        Jobs.Resume(job, KeyOf(Kind.Sync, peer));
     }
 
     private void OnWrite()
@@ -294,6 +302,12 @@ internal sealed class ReplicaWorker(Replicator job, LocalReplica local, ReplicaS
         {
             _peers[peer.Id] = known with { Error = error.Message };
             throw;
+        }
+
+        if (link.IsStatusAwaited)
+        {
+            link.IsStatusAwaited = false;
+            Jobs.Wake(job, KeyOf(Kind.Status, local.Id));
         }
 
         if (next.BehindSince is not null) Wake();

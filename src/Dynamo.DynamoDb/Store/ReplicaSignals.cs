@@ -9,6 +9,9 @@ internal sealed class ReplicaSignals(TableStore store)
     /// <summary>The end of the name of an announcement's repetition, which matters only if that was lost.</summary>
     public const string Repeated = "?";
 
+    /// <summary>The protocol level of <see cref="ReplicaSignal.Measure"/>.</summary>
+    public const int MeasureLevel = 13;
+
     public static readonly TimeSpan RepeatAfter = TimeSpan.FromSeconds(2);
     public static readonly TimeSpan AnnounceEvery = TimeSpan.FromMilliseconds(100);
 
@@ -86,4 +89,7 @@ internal enum ReplicaSignal
 
     /// <summary>A peer has announced a write; from level 11.</summary>
     Announced = 3,
+
+    /// <summary>The status is being read, and is older than the log's end; from level 13.</summary>
+    Measure = 4,
 }
