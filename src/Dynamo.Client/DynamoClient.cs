@@ -205,10 +205,10 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
         var merged = MergeSiblings(key, outcome);
         if (merged is null || !writeBack || !call.HasTime) return new ReadAnswer(key, outcome, merged);
         var found = (Found)outcome;
-        var ttl = KeptExpiry.Of(found)?.TtlAt(Time.GetUtcNow());
+        var write = new PendingWrite(merged, PutOptions.None, KeptExpiry.Of(found));
         var written = await Put(
             key, WithIndexTerms(key, merged), found.Context, cancellationToken,
-            new PutOptions { Timeout = call.Remaining, Ttl = ttl }).ConfigureAwait(false);
+            write.WithExpiry(new PutOptions { Timeout = call.Remaining }, Time.GetUtcNow())).ConfigureAwait(false);
         return new ReadAnswer(key, outcome, merged) { WrittenBack = written.Outcome };
     }
 

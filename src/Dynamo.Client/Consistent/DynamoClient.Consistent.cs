@@ -114,7 +114,7 @@ public sealed partial class DynamoClient
 
         Task<Outcome> Attempt(TimeSpan timeout)
         {
-            var options = new PutOptions { Timeout = timeout, Ttl = write.TtlAt(Time.GetUtcNow()) };
+            var options = write.WithExpiry(new PutOptions { Timeout = timeout }, Time.GetUtcNow());
             var request = new ConsistentWriteRequest(key, write.Value, condition, options)
             {
                 Context = context,

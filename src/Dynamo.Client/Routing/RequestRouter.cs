@@ -128,6 +128,7 @@ internal sealed partial class RequestRouter
 
         var deadline = now + timeout;
         if (_protocolLevel < ReservedVersion.Level) request = WithoutReservedVersion(request);
+        if (_protocolLevel < Expiry.ExactLevel) request = WithoutExpiryTime(request);
         // Only a node can compute a CRDT's value from its stored rows, or reserve a version.
         if (request is GetRequest { Key.IsData: false } read && (coordinate ?? _settings.CoordinateGets)
             && (read.Options.Reserves == Reservation.None || _protocolLevel < ReservedVersion.Level)
@@ -210,6 +211,17 @@ internal sealed partial class RequestRouter
         PutRequest { Options.Reserved: not null } put => put with { Options = put.Options with { Reserved = null } },
         DeleteRequest { Options.Reserved: not null } delete =>
             delete with { Options = delete.Options with { Reserved = null } },
+        _ => request,
+    };
+
+    // The TTL that accompanies an expiry time takes its place.
+    private static ClientRequest WithoutExpiryTime(ClientRequest request) => request switch
+    {
+        PutRequest { Options.ExpiresAt: not 0 } put => put with { Options = put.Options with { ExpiresAt = 0 } },
+        ConsistentWriteRequest { Options.ExpiresAt: not 0 } write =>
+            write with { Options = write.Options with { ExpiresAt = 0 } },
+        CommitRequest commit when commit.Actions.Any(static action => action.ExpiresAt != 0) =>
+            commit with { Actions = [.. commit.Actions.Select(static action => action with { ExpiresAt = 0 })] },
         _ => request,
     };
 

@@ -25,7 +25,7 @@ public sealed partial class DynamoClient
         DynamoClient client, Dictionary<Key, ReadAnswer> reads, TimeSpan? defaultTtl)
         : KeysRead(client, reads), ITransactionContext
     {
-        private readonly Dictionary<Key, (Value? Value, TimeSpan? Ttl)> _changes = [];
+        private readonly Dictionary<Key, (Value? Value, TimeSpan? Ttl, long ExpiresAt)> _changes = [];
         private bool _isComplete;
 
         public override DynamoEntry<T> ReadEntry<T>(string bucket, string key)
@@ -48,12 +48,12 @@ public sealed partial class DynamoClient
             // A key that the function has deleted starts afresh.
             var read = _changes.TryGetValue(id, out var earlier) && earlier.Value is null ? null
                 : Reads.GetValueOrDefault(id);
-            var kept = read is null ? null : KeptExpiry.Of(read.Outcome)?.TtlAt(Client.Time.GetUtcNow());
+            var kept = read is null || (ttl ?? defaultTtl) is not null ? null : KeptExpiry.Of(read.Outcome);
             var updated = Client.ToUpdatedValue(id, value, read is null ? null : ValueOf(read));
-            Change(id, updated, ttl ?? defaultTtl ?? kept);
+            Change(id, updated, ttl ?? defaultTtl ?? kept?.TtlAt(Client.Time.GetUtcNow()), kept?.Microseconds ?? 0);
         }
 
-        public void Delete(string bucket, string key) => Change(KeyIn(bucket, key), null, null);
+        public void Delete(string bucket, string key) => Change(KeyIn(bucket, key), null, null, expiresAt: 0);
 
         /// <summary>Returns an action for every key that was read or changed, or none if nothing was changed.</summary>
         /// <remarks>Keys that were only read are checked too, because the changes may depend on them.</remarks>
@@ -63,11 +63,11 @@ public sealed partial class DynamoClient
             return _changes.Count == 0 ? [] : [.. Reads.Keys.Union(_changes.Keys).Select(ActionOf)];
         }
 
-        private void Change(Key key, Value? value, TimeSpan? ttl)
+        private void Change(Key key, Value? value, TimeSpan? ttl, long expiresAt)
         {
             if (_isComplete)
                 throw new InvalidOperationException($"{key} cannot be changed after the function has returned.");
-            _changes[key] = (value, ttl);
+            _changes[key] = (value, ttl, expiresAt);
         }
 
         private TransactionAction ActionOf(Key key)
@@ -81,6 +81,7 @@ public sealed partial class DynamoClient
             {
                 Context = read?.Context ?? default,
                 Ttl = change.Ttl,
+                ExpiresAt = change.ExpiresAt,
             };
         }
     }

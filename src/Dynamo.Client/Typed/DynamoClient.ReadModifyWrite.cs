@@ -191,7 +191,7 @@ public sealed partial class DynamoClient
         return new WriteAnswer(key, outcome);
 
         Task<Outcome> Attempt(PutOptions attempt) => SendWrite(
-            key, write.Value, context, attempt with { Ttl = write.TtlAt(Time.GetUtcNow()) }, cancellationToken);
+            key, write.Value, context, write.WithExpiry(attempt, Time.GetUtcNow()), cancellationToken);
     }
 
     private ReadAnswer WithMerged(ReadAnswer read) =>

@@ -8,7 +8,8 @@ namespace Dynamo.Client;
 /// <param name="BucketTtl">The bucket's TTL, or null for none.</param>
 internal sealed record KeptExpiry(DateTimeOffset At, TimeSpan? BucketTtl)
 {
-    private static readonly TimeSpan MaxTolerance = TimeSpan.FromSeconds(1);
+    /// <summary>The value for <see cref="PutOptions.ExpiresAt"/>.</summary>
+    public long Microseconds => (At - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
 
     /// <summary>Returns the expiry time that a rewrite of a get's siblings must keep, or null for none.</summary>
     public static KeptExpiry? Of(Outcome read)
@@ -20,18 +21,15 @@ internal sealed record KeptExpiry(DateTimeOffset At, TimeSpan? BucketTtl)
     }
 
     /// <summary>Returns the TTL for a request that is sent at the given time.</summary>
-    /// <remarks>Requests carry a duration, so the expiry time shifts by the clock skew and the latency.</remarks>
+    /// <remarks>A node uses it where <see cref="Microseconds"/> does not apply.</remarks>
     public TimeSpan TtlAt(DateTimeOffset now)
     {
         var left = At - now;
         // Otherwise the next update would mistake this expiry time for the bucket's, and renew it.
-        if (BucketTtl is { } ttl && Matches(left, ttl)) left = ttl - ToleranceOf(ttl) - Expiry.MinTtl;
+        if (BucketTtl is { } ttl && Matches(left, ttl)) left = ttl - Expiry.ToleranceOf(ttl) - Expiry.MinTtl;
         return TimeSpan.FromTicks(Math.Clamp(left.Ticks, Expiry.MinTtl.Ticks, Expiry.MaxTtl.Ticks));
     }
 
     private static bool Matches(TimeSpan lifetime, TimeSpan ttl) =>
-        lifetime <= ttl && lifetime >= ttl - ToleranceOf(ttl);
-
-    // A timestamp runs ahead of the node's clock if the previous version came from a node with a faster one.
-    private static TimeSpan ToleranceOf(TimeSpan ttl) => ttl / 100 < MaxTolerance ? ttl / 100 : MaxTolerance;
+        lifetime <= ttl && lifetime >= ttl - Expiry.ToleranceOf(ttl);
 }

@@ -17,8 +17,11 @@ internal sealed record PendingWrite(Value? Value, PutOptions Options, KeptExpiry
         siblings.IsEmpty || siblings.Any(static sibling => sibling.ExpiresAt == 0) ? null
         : DateTimeOffset.UnixEpoch.AddTicks(siblings.Max(static s => s.ExpiresAt) * TimeSpan.TicksPerMicrosecond);
 
-    /// <summary>Returns the TTL for a request that is sent at the given time.</summary>
-    public TimeSpan? TtlAt(DateTimeOffset now) => Value is null ? null : Options.Ttl ?? Kept?.TtlAt(now);
+    /// <summary>Adds the write's TTL and expiry time to the options of a request that is sent now.</summary>
+    public PutOptions WithExpiry(PutOptions request, DateTimeOffset now) =>
+        Value is not null && Options.Ttl is null && Kept is { } kept
+            ? request with { Ttl = kept.TtlAt(now), ExpiresAt = kept.Microseconds }
+            : request with { Ttl = Value is null ? null : Options.Ttl };
 }
 
 /// <summary>The options and rules of a call that reads a key and then writes it.</summary>

@@ -14,6 +14,7 @@ internal static class Upgrades
     [
         "Resending the .NET client's writes when a node stops responding",
         "ReindexAsync in ordinary buckets",
+        "Updates of the .NET client that keep an expiry time exactly",
         "Backups that restore a whole cluster without accept-loss",
         "Restores that keep deleted consistent keys deleted if one of their owners survives",
         "Indexes that include the writes in flight during their backfill",

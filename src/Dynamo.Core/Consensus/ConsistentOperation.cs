@@ -25,6 +25,9 @@ internal sealed record ConsistentOperation(
     /// <remarks>It is none for <see cref="Eras.First"/>, which therefore needs no protocol level.</remarks>
     public Ballot Era { get; init; }
 
+    /// <summary>The expiry time that replaces <see cref="Ttl"/>, or 0; see <see cref="Expiry.KeptBy"/>.</summary>
+    public long ExpiresAt { get; init; }
+
     /// <summary>The intent to place, apply or discard.</summary>
     public Intent? Intent { get; init; }
 
@@ -72,6 +75,12 @@ internal sealed record ConsistentOperation(
         (Kind == OperationKind.Lock ? Intent!.Next?.Value : IsWrite ? Value : null)
         is { ContentType: IndexedValue.ContentType } item && TableType.Contains(key.Bucket) ? item : null;
 
+    /// <summary>Returns the operation with the expiry time that a client's write names, if that applies.</summary>
+    public ConsistentOperation Keeping(long expiresAt, Key key, ClusterView view, Instant now) =>
+        expiresAt == 0 || Ttl is null || view.WireLevel < Expiry.ExactLevel
+            ? this
+            : this with { ExpiresAt = Expiry.KeptBy(expiresAt, view.PropertiesOf(key.Bucket), now) };
+
     /// <summary>Returns the operation with another <see cref="ItemFor">item</see>, and its last era.</summary>
     public ConsistentOperation WithItem(Value item, Ballot lastEra) => this with
     {
@@ -101,8 +110,10 @@ internal sealed record ConsistentOperation(
         var capture = isCaptured ? RecordCodec.ReadCapture(ref from) : null;
         var era = (code & WithEra) == 0 ? default : from.Ballot();
         var operation = new ConsistentOperation(
-            kind, from.Enum(WriteCondition.Unchanged), from.Signed(), from.OptionalValue(), from.OptionalSpan())
+            kind, from.Enum(WriteCondition.Unchanged), from.Signed(), from.OptionalValue(),
+            from.Lifetime(out var expiresAt))
         {
+            ExpiresAt = expiresAt,
             Capture = capture,
             Era = era,
         };
@@ -122,7 +133,7 @@ internal sealed record ConsistentOperation(
         to.Byte((byte)Condition);
         to.Signed(Version);
         to.OptionalValue(Value);
-        to.OptionalSpan(Ttl);
+        to.Lifetime(Ttl, ExpiresAt);
         if (Intent is not null) RecordCodec.WriteIntent(to, Intent);
         Page?.Write(to);
         if (Range is null) return;

@@ -89,6 +89,9 @@ internal sealed class PutCoordinator
     /// <summary>The time to live, or null for none. The local replica turns it into the expiry time of all replicas.</summary>
     public TimeSpan? Ttl { get; init; }
 
+    /// <inheritdoc cref="CoordinateWrite.ExpiresAt"/>
+    public long ExpiresAt { get; init; }
+
     /// <summary>Whether this node is isolated, so that a put that needs a peer fails at its first timeout.</summary>
     public bool HearsNobody { init => _isIsolated = value; }
 
@@ -133,6 +136,7 @@ internal sealed class PutCoordinator
             _localOwner == _self ? default : _localOwner, _context.Timestamp, _increment)
         {
             Ttl = Ttl,
+            ExpiresAt = ExpiresAt,
             Update = Update,
             Name = Name,
         });

@@ -118,7 +118,7 @@ internal static partial class RequestCodec
         to.Byte((byte)action.Condition);
         to.OptionalValue(action.Value);
         to.Bytes(action.Context.Span);
-        to.OptionalSpan(action.Ttl);
+        to.Lifetime(action.Ttl, action.ExpiresAt);
     }
 
     private static TransactionAction Action(ref WireReader from) => new(
@@ -126,7 +126,8 @@ internal static partial class RequestCodec
         from.OptionalValue())
     {
         Context = from.Context(),
-        Ttl = from.OptionalSpan(),
+        Ttl = from.Lifetime(out var expiresAt),
+        ExpiresAt = expiresAt,
     };
 
     private static void Token(WireWriter to, TransactionToken? token)

@@ -185,12 +185,13 @@ internal static partial class RequestCodec
         to.Size(options.DW);
         to.OptionalSpan(options.Timeout);
         // Flags: 1 = return the body, 2 = TTL follows (from protocol level 1), 4 = fallback time follows (from 11),
-        // 8 = reserved version follows (from 13).
-        var flags = (options.ReturnBody ? 1 : 0) | (options.Ttl is null ? 0 : 2);
+        // 8 = reserved version follows, 16 = expiry time follows (both from 13).
+        var flags = (options.ReturnBody ? 1 : 0) | (options.Ttl is null ? 0 : 2) | (options.ExpiresAt == 0 ? 0 : 16);
         to.Byte((byte)(flags | (options.FallbackTime is null ? 0 : 4) | (options.Reserved is null ? 0 : 8)));
         if (options.Ttl is { } ttl) to.Span(ttl);
         if (options.FallbackTime is { } fallback) to.Span(fallback);
         options.Reserved?.Write(to);
+        if (options.ExpiresAt != 0) to.Signed(options.ExpiresAt);
     }
 
     private static PutOptions PutOptions(ref WireReader from)
@@ -204,11 +205,18 @@ internal static partial class RequestCodec
             Timeout = from.OptionalSpan(),
         };
         var flags = from.Byte();
-        if (flags > 15) from.Fail("A put has unknown options.");
+        if (flags > 31) from.Fail("A put has unknown options.");
         TimeSpan? ttl = (flags & 2) != 0 ? from.Span() : null, fallback = (flags & 4) != 0 ? from.Span() : null;
         if (fallback is { TotalHours: < 0 or > 1 }) from.Fail("A put's fallback time is out of range.");
         var reserved = (flags & 8) != 0 ? ReservedVersion.Read(ref from) : null;
-        return options with { ReturnBody = (flags & 1) != 0, Ttl = ttl, FallbackTime = fallback, Reserved = reserved };
+        return options with
+        {
+            ReturnBody = (flags & 1) != 0,
+            Ttl = ttl,
+            FallbackTime = fallback,
+            Reserved = reserved,
+            ExpiresAt = (flags & 16) != 0 ? from.ExpiryTime() : 0,
+        };
     }
 
     // Replaces OutcomeTag.Stored, and only for a client that has sent a fallback time.

@@ -189,6 +189,33 @@ internal static partial class WireFields
 
     public static TimeSpan? OptionalSpan(this ref WireReader from) => from.Bool() ? from.Span() : null;
 
+    // 0 none, 1 a TTL, 2 a TTL and the expiry time that it approximates (from protocol level 13).
+    public static void Lifetime(this WireWriter to, TimeSpan? ttl, long expiresAt)
+    {
+        to.Byte((byte)(ttl is null ? 0 : expiresAt == 0 ? 1 : 2));
+        if (ttl is not { } given) return;
+        to.Span(given);
+        if (expiresAt != 0) to.Signed(expiresAt);
+    }
+
+    public static TimeSpan? Lifetime(this ref WireReader from, out long expiresAt)
+    {
+        var form = from.Byte();
+        if (form > 2) from.Fail("A time to live has an unknown form.");
+        TimeSpan? ttl = form == 0 ? null : from.Span();
+        expiresAt = form == 2 ? from.ExpiryTime() : 0;
+        return ttl;
+    }
+
+    public static long ExpiryTime(this ref WireReader from)
+    {
+        // The end of the year 9999, in microseconds since 1970.
+        const long latest = 253_402_300_799_000_000;
+        var time = from.Signed();
+        if (time is <= 0 or > latest) from.Fail("An expiry time is out of range.");
+        return time;
+    }
+
     // 0 not given, 1 false, 2 true.
     public static void OptionalBool(this WireWriter to, bool? value) =>
         to.Byte(value switch { null => 0, false => 1, true => 2 });

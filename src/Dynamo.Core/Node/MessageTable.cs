@@ -102,8 +102,8 @@ internal static class MessageTable
         // Consistent buckets.
         Wire(100, ConsistentCall.Read, static m => new(To.Consensus, Request)
         {
-            Level = m.Operation is { Era.IsNone: false } or { Kind: OperationKind.NextEra }
-                ? Eras.Level
+            Level = m.Operation is { Era.IsNone: false } or { Kind: OperationKind.NextEra } ? Eras.Level
+                : m.Operation is { ExpiresAt: not 0 } ? Expiry.ExactLevel
                 : FormatLevel.Floor,
         }),
         Wire(101, ConsistentReply.Read, static m => new(To.Coordinator, Request)

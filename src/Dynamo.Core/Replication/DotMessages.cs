@@ -19,6 +19,9 @@ internal sealed record CoordinateWrite(
     /// <summary>The value's time to live, or null if it never expires.</summary>
     public TimeSpan? Ttl { get; init; }
 
+    /// <summary>The expiry time that replaces <see cref="Ttl"/>, or 0; see <see cref="Expiry.KeptBy"/>.</summary>
+    public long ExpiresAt { get; init; }
+
     /// <summary>The CRDT update to apply instead of a value, or null for any other write.</summary>
     internal DataUpdate? Update { get; init; }
 

@@ -30,7 +30,7 @@ internal readonly record struct RowWrite(
         var claim = new DotRange(dot.Replica, LastIssued(row, dot, lastDelegated) + 1, dot.Counter);
         var sibling = new Sibling(dot, Timestamp(held, write.After, now), counter is null ? write.Value : counter.Value.Value)
         {
-            ExpiresAt = write.Ttl is { } ttl ? (now + ttl).Microseconds : 0,
+            ExpiresAt = Expiry.TimeOf(write.Ttl, write.ExpiresAt, now),
         };
         var record = held.Put(replaced, sibling, claim);
         if (settings.TruncateAsPaper) record = record.Truncate(settings.PruneAbove);

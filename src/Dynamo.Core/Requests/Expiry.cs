@@ -3,6 +3,12 @@ namespace Dynamo.Core.Contracts;
 /// <summary>The limits and validation of a time to live (TTL). See docs/design/expiry.md.</summary>
 internal static class Expiry
 {
+    /// <summary>The protocol level from which a write can name its expiry time.</summary>
+    public const int ExactLevel = 13;
+
+    // The bound on the time between the start of a write and its timestamp, for KeptBy.
+    private static readonly TimeSpan MaxWriteDelay = TimeSpan.FromSeconds(5), MaxTolerance = TimeSpan.FromSeconds(1);
+
     /// <summary>The shortest time to live.</summary>
     public static TimeSpan MinTtl => TimeSpan.FromMilliseconds(1);
 
@@ -36,4 +42,28 @@ internal static class Expiry
     /// <summary>Returns the effective TTL of a put, or null if the value does not expire.</summary>
     internal static TimeSpan? TtlOf(PutRequest put, BucketProperties bucket) =>
         put.Value is null ? null : put.Options.Ttl ?? bucket.Ttl;
+
+    /// <summary>Returns a new version's expiry time, or 0 for none. A kept time replaces the TTL.</summary>
+    internal static long TimeOf(TimeSpan? ttl, long kept, Instant now) =>
+        ttl is not { } lifetime ? 0 : kept != 0 ? kept : (now + lifetime).Microseconds;
+
+    /// <summary>Returns the margin by which a version that got the bucket's TTL may live less.</summary>
+    /// <remarks>A timestamp runs ahead of the node's clock if the previous version came from a faster one.</remarks>
+    internal static TimeSpan ToleranceOf(TimeSpan bucketTtl) =>
+        bucketTtl / 100 < MaxTolerance ? bucketTtl / 100 : MaxTolerance;
+
+    /// <summary>Returns the expiry time that replaces a write's TTL, or 0 if the TTL applies.</summary>
+    /// <remarks>
+    /// If about the bucket's TTL remains, the next update could mistake the expiry time for the bucket's, and renew it.
+    /// The client has chosen a TTL that rules this out.
+    /// </remarks>
+    /// <param name="expiresAt">The write's <see cref="PutOptions.ExpiresAt"/>.</param>
+    /// <param name="bucket">The properties of the key's bucket.</param>
+    /// <param name="now">The time of the write.</param>
+    internal static long KeptBy(long expiresAt, BucketProperties bucket, Instant now)
+    {
+        if (expiresAt == 0 || bucket.Ttl is not { } ttl) return expiresAt;
+        var left = new Instant(expiresAt) - now;
+        return left >= ttl - ToleranceOf(ttl) && left <= ttl + MaxWriteDelay ? 0 : expiresAt;
+    }
 }

@@ -192,6 +192,10 @@ public sealed record PutOptions
     /// <remarks><see cref="Expiry.MinTtl"/> to <see cref="Expiry.MaxTtl"/>. Only for puts of a value.</remarks>
     public TimeSpan? Ttl { get; init; }
 
+    /// <summary>The expiry time that <see cref="Ttl"/> approximates, in microseconds since 1970; 0 for none.</summary>
+    /// <remarks>It requires protocol level <see cref="Expiry.ExactLevel"/>, and is ignored without a TTL.</remarks>
+    internal long ExpiresAt { get; init; }
+
     /// <summary>The time after <see cref="Timeout"/> in which one replica is enough; null for none.</summary>
     /// <remarks>Only for puts and deletes. A second write with a lower W would store a slow first one twice.</remarks>
     internal TimeSpan? FallbackTime { get; init; }

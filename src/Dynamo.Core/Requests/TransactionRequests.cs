@@ -57,6 +57,9 @@ public sealed record TransactionAction(
     /// <inheritdoc cref="PutOptions.Ttl"/>
     public TimeSpan? Ttl { get; init; }
 
+    /// <inheritdoc cref="PutOptions.ExpiresAt"/>
+    internal long ExpiresAt { get; init; }
+
     /// <summary>The change log in which to record the action, or null. It is not serialized.</summary>
     internal LogId? Log { get; init; }
 

@@ -47,7 +47,7 @@ internal static class AnyTransaction
             x.Chance(0.5) ? new Found(Any.Siblings(x), Context(x)) : new NotFound(Context(x), null))),
     ];
 
-    public static ConsistentOperation Operation(Prng r) => r.Below(8) switch
+    public static ConsistentOperation Operation(Prng r) => r.Below(9) switch
     {
         0 => ConsistentOperation.ReadVersion,
         1 => new ConsistentOperation(OperationKind.Lock, (WriteCondition)r.Below(4), r.Below(1000)) { Intent = Intent(r) },
@@ -56,6 +56,10 @@ internal static class AnyTransaction
         4 => ConsistentOperation.NextEra,
         5 => new ConsistentOperation(OperationKind.Write, Value: Any.Value(r)) { Era = Era(r) },
         6 => new ConsistentOperation(OperationKind.Range) { Range = Range(r), Limit = r.Below(1000), Era = Era(r) },
+        7 => new ConsistentOperation(OperationKind.Write, Value: Any.Value(r), Ttl: TimeSpan.FromSeconds(r.Below(99)))
+        {
+            ExpiresAt = 1 + r.Below(1 << 30),
+        },
         _ => new ConsistentOperation(OperationKind.Range) { Range = Range(r), Limit = r.Below(1000) },
     };
 
@@ -102,7 +106,8 @@ internal static class AnyTransaction
         Any.Key(r), (ActionKind)r.Below(3), (WriteCondition)r.Below(4), r.Chance(0.5) ? null : Any.Value(r))
     {
         Context = Context(r),
-        Ttl = Any.MaybeSpan(r),
+        Ttl = Any.MaybeSpan(r) is var ttl ? ttl : null,
+        ExpiresAt = ttl is null ? 0 : r.Below(2) * r.Below(1 << 30),
     };
 
     private static RangePage Page(Prng r)

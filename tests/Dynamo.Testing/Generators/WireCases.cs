@@ -139,7 +139,10 @@ internal static class WireCases
     public static readonly ImmutableArray<Func<Prng, ClientRequest>> Requests =
     [
         r => new GetRequest(AnyKey(r), Any.GetOptions(r) with { Reserves = (Reservation)r.Below(4) }),
-        r => Put(r) with { Options = Any.PutOptions(r) with { Reserved = Reserved(r) } },
+        r => Put(r) with
+        {
+            Options = Any.PutOptions(r) with { Reserved = Reserved(r), ExpiresAt = r.Below(2) * r.Below(1 << 30) },
+        },
         r => new DeleteRequest(Any.Key(r), Any.Bytes(r, r.Below(40)), Any.PutOptions(r), Any.GetOptions(r)),
         r => new ListRequest(MaybeBucket(r), Any.MaybeSpan(r)),
         r => new ConsistentWriteRequest(

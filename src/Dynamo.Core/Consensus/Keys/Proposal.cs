@@ -36,7 +36,7 @@ internal static class Proposal
         if (changer is null && record.Intent is null && FindChange(queue, record, current, changes, ballot) is { } next)
         {
             var operation = next.Operation;
-            var expiresAt = operation.Ttl is { } ttl ? (now + ttl).Microseconds : 0;
+            var expiresAt = Expiry.TimeOf(operation.Ttl, operation.ExpiresAt, now);
             changer = next;
             written = new Sibling(dot, timestamp, operation.Value) { ExpiresAt = expiresAt };
 

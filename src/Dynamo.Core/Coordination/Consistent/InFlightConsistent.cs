@@ -60,7 +60,7 @@ internal sealed class InFlightConsistent : InFlightCalls
         _operation = new ConsistentOperation(OperationKind.Write, write.Condition, Version: 0, write.Value, ttl)
         {
             Capture = write.Capture,
-        };
+        }.Keeping(write.Options.ExpiresAt, _key, Node.View!, Now);
         Result = Node.Decode(_key, write.Context, ref _operation);
         if (Result is not null) return;
         if (_key.Bucket == TableType.CatalogBucket && _operation.Condition == WriteCondition.Unchanged

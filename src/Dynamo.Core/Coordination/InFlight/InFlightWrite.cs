@@ -72,6 +72,12 @@ internal abstract class InFlightWrite(
 
     private ReservedVersion? Reserved => delta is null && _update is null ? Write!.Options.Reserved : null;
 
+    // Every node that runs a reserved write must derive the same version, so its own clock does not count.
+    private long KeptExpiry => Write!.Options is { ExpiresAt: not 0 and var at, Ttl: not null }
+        ? Expiry.KeptBy(
+            at, Node.View!.PropertiesOf(Write.Key.Bucket), Reserved is { } own ? own.At + own.Age : Origin.At)
+        : 0;
+
     public override void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
         switch (State, message)
@@ -258,7 +264,7 @@ internal abstract class InFlightWrite(
     {
         if (DecodeContext(Write!, out var context) is { } invalid) return invalid;
         var put = NewCoordinator(context, TargetsFor(Node.View!, _quorum), now);
-        if (version.Name is { } name)
+        if (WithKeptExpiry(version.Name) is { } name)
             put.Start(name.Of(context.Vector, Write!.Value), context.Vector.With(name.Claim), version.Record, now, effects);
         else
             put.Start(version.Record, VersionVector.Empty, Record.Empty, now, effects);
@@ -283,11 +289,15 @@ internal abstract class InFlightWrite(
             now, RequestDeadline - now, TimeoutFor(targets), delta, OtherGroup(bucket))
         {
             Ttl = ttl,
-            Name = Reserved?.NameFor(context, ttl),
+            ExpiresAt = KeptExpiry,
+            Name = WithKeptExpiry(Reserved?.NameFor(context, ttl)),
             Update = _update,
             HearsNobody = view.HearsNobody,
         };
     }
+
+    private VersionName? WithKeptExpiry(VersionName? name) =>
+        name is not null && KeptExpiry is not 0 and var at ? name with { ExpiresAt = at } : name;
 
     private DotRequest DotRequest(CausalContext context, PartitionId partition) =>
         new(Origin.Id, partition, Write!.Key, context.Vector, context.Timestamp)

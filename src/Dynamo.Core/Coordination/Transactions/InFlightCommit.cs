@@ -65,7 +65,8 @@ internal sealed class InFlightCommit(CoordinatingNode node, RequestOrigin origin
             var action = request.Actions[i];
             var ttl = action.Value is null || action.Log is not null ? null
                 : action.Ttl ?? Node.View!.PropertiesOf(action.Key.Bucket).Ttl;
-            _locks[i] = new ConsistentOperation(OperationKind.Lock, action.Condition, Ttl: ttl);
+            _locks[i] = new ConsistentOperation(OperationKind.Lock, action.Condition, Ttl: ttl)
+                .Keeping(action.ExpiresAt, action.Key, Node.View!, Now);
             if (Node.Decode(action.Key, action.Context, ref _locks[i]) is not { } error) continue;
             Result = new BadContext($"The context for {action.Key} is invalid. {error.Reason}");
             return;
@@ -311,13 +312,15 @@ internal sealed class InFlightCommit(CoordinatingNode node, RequestOrigin origin
     }
 
     // Contexts are hashed as the versions that they name, because two contexts of one version may differ.
+    // A repetition gains the expiry times if its client has learned of a higher protocol level meanwhile.
     private UInt128 HashRequest()
     {
         var content = new WireWriter(256 + Bytes);
         for (var i = 0; i < _locks.Length; i++)
         {
             RequestCodec.Action(
-                content, request.Actions[i] with { Condition = _locks[i].Condition, Context = default });
+                content,
+                request.Actions[i] with { Condition = _locks[i].Condition, Context = default, ExpiresAt = 0 });
             content.Signed(_locks[i].Version);
         }
 
