@@ -33,6 +33,7 @@ internal sealed class ListCoordinator
     private readonly List<ListPartitionGroup> _groups = [];
     private readonly List<Listing> _pages = [];
     private readonly SortedSet<Key> _absent = [];
+    private readonly Dictionary<(string Bucket, PartitionId Partition), bool> _searched = [];
     private int _reads;
     private Instant _deadline, _nextSurvey = Instant.Never, _unreadSince = Instant.Never;
     private Outcome? _planError;
@@ -65,6 +66,8 @@ internal sealed class ListCoordinator
             return due;
         }
     }
+
+    private bool ListsBuckets => _request.Bucket is not { } bucket || TypedBucket.IsType(bucket);
 
     /// <summary>Returns the id of the listing or index query that a subquery belongs to.</summary>
     internal static RequestId ParentRequestOf(RequestId query) => new(query.Value & ((1UL << QueryShift) - 1));
@@ -213,8 +216,10 @@ internal sealed class ListCoordinator
         foreach (var group in abandoned)
         {
             var left = group.RemainingPartitions(_view.Ring.PartitionOf, out var after);
-            others.AddRange(_plan.GroupByOwners(left, after, out var rejection));
+            var successors = _plan.GroupByOwners(left, after, out var rejection);
             if (rejection is not null) return false;
+            foreach (var successor in successors) successor.SearchedBucket = group.SearchedBucket;
+            others.AddRange(successors);
         }
 
         foreach (var group in abandoned) group.Abandon();
@@ -228,7 +233,9 @@ internal sealed class ListCoordinator
         if (!_isPlanned && !Plan(now)) return;
         if (_reads > 0 || _groups.Exists(static group => group.Doubtful.Count > 0)) return;
 
-        while (_hasDemand && _groups.Find(static group => group.HasKeys) is { } ready) EmitPage(ready.Take());
+        while (_hasDemand && _groups.Find(static group => group.HasKeys) is { } ready) EmitPage(ready);
+        foreach (var group in _groups)
+            if (group.SearchedBucket is { } bucket && _buckets.Contains(bucket)) group.Abandon();
         _groups.RemoveAll(static group => group.IsFinished && !group.HasKeys);
         if (_groups.Count == 0)
         {
@@ -254,19 +261,32 @@ internal sealed class ListCoordinator
         return _isPlanned;
     }
 
-    private void EmitPage(ImmutableArray<Key> keys)
+    private void EmitPage(ListPartitionGroup group)
     {
+        var keys = group.Take();
         var names = ImmutableArray.CreateBuilder<ReadOnlyMemory<byte>>(keys.Length);
         foreach (var key in keys)
         {
-            if (SortedBucket.IsReserved(key.Bucket) || _absent.Remove(key)) continue;
-            if (_request.Bucket is { } bucket && !TypedBucket.IsType(bucket)) names.Add(key.UserName.ToArray());
+            if (SortedBucket.IsReserved(key.Bucket)) continue;
+            if (!ListsBuckets)
+            {
+                if (!_absent.Remove(key)) names.Add(key.UserName.ToArray());
+            }
+            else if (_absent.Contains(key)) SearchAfter(key, group);
             else if (_buckets.Add(DataBucket.WithoutMarker(key.Bucket))) names.Add(TypedBucket.BucketPart(key.ToPlain().BucketUtf8).ToArray());
         }
 
         if (names.Count == 0) return;
         _pages.Add(new Listing(_request.Bucket, names.DrainToImmutable(), Last: false));
         _hasDemand = !_request.WaitsForReader;
+    }
+
+    // A voter lists only its first key of each bucket, so an absent one may hide others. The first absent key is the
+    // lowest, and the search finds the later ones again, which is why they stay in _absent.
+    private void SearchAfter(Key absent, ListPartitionGroup group)
+    {
+        var partition = _view.Ring.PartitionOf(absent);
+        if (_searched.TryAdd((absent.Bucket, partition), true)) _groups.Add(group.SearchAfter(absent, partition));
     }
 
     // A query awaiting its response. Group is null for the hint survey.

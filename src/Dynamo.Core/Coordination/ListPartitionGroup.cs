@@ -16,6 +16,9 @@ internal sealed class ListPartitionGroup(ImmutableArray<NodeId> owners, Immutabl
     /// <summary>Whether a key that only some owners list must be read before it is returned.</summary>
     public bool ConfirmsKeys { get; init; }
 
+    /// <summary>In a listing of buckets, the one bucket in which this group searches for a key; else null.</summary>
+    public string? SearchedBucket { get; set; }
+
     /// <summary>The keys that have been merged, but have yet to be read.</summary>
     public Queue<Key> Doubtful { get; } = [];
 
@@ -32,8 +35,12 @@ internal sealed class ListPartitionGroup(ImmutableArray<NodeId> owners, Immutabl
     public ListPage PageOf(NodeId node, RequestId id, string? bucket)
     {
         var source = SourceOf(node);
-        return new ListPage(id, source.Rest, bucket, source.After);
+        return new ListPage(id, source.Rest, SearchedBucket ?? bucket, source.After);
     }
+
+    /// <summary>Returns a group that lists the keys which follow one in its bucket and partition.</summary>
+    public ListPartitionGroup SearchAfter(Key key, PartitionId partition) =>
+        new(owners, [partition], key) { ConfirmsKeys = ConfirmsKeys, SearchedBucket = key.Bucket };
 
     public void Add(NodeId node, ListPageReply reply, Func<Key, PartitionId> partitionOf)
     {
@@ -80,7 +87,8 @@ internal sealed class ListPartitionGroup(ImmutableArray<NodeId> owners, Immutabl
                 listers++;
             }
 
-            if (ConfirmsKeys && listers < _sources.Length) Doubtful.Enqueue(first);
+            if (ConfirmsKeys && listers < _sources.Length && !SortedBucket.IsReserved(first.Bucket))
+                Doubtful.Enqueue(first);
             _merged.Add(first);
         }
 

@@ -44,10 +44,6 @@ internal sealed class ListPlan
     /// <summary>Whether every node has responded to the <see cref="HintSurvey"/>.</summary>
     public bool IsSurveyed { get; set; }
 
-    // In a mere majority, a version that is never chosen can hide the chosen one, or agree with a stale voter.
-    // A listing of buckets reads no doubtful key, so each further voter could only add stale ones.
-    private bool QueriesAllVoters => !TypedBucket.IsType(_bucket!);
-
     public bool IsAvailable(NodeId node) => _view.IsReachable(node) && !Unresponsive.Contains(node);
 
     /// <summary>Forgets the results of the previous survey.</summary>
@@ -113,7 +109,7 @@ internal sealed class ListPlan
 
         return [.. groups.Select(s => new ListPartitionGroup(s.Owners, s.Partitions.ToImmutable(), s.After)
         {
-            ConfirmsKeys = _consistentType is not null && !TypedBucket.IsType(_bucket!),
+            ConfirmsKeys = _consistentType is not null,
         })];
     }
 
@@ -161,7 +157,7 @@ internal sealed class ListPlan
     {
         rejection = null;
         var owners = GroupOwners.Of(_view, _consistentType!.Name, _consistentType.NVal, partition);
-        if (voters.Choose(partition, owners, IsAvailable, QueriesAllVoters) is { } chosen) return chosen;
+        if (voters.Choose(partition, owners, IsAvailable) is { } chosen) return chosen;
 
         var (majority, reachable) = ((owners.Length / 2) + 1, owners.Count(_view.IsReachable));
         rejection = reachable < majority

@@ -120,6 +120,50 @@ public sealed class ConsistentListingTests
         Assert.Equal(Names.Where(name => c.Read(stale, KeyOf(name)) is not null), found);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void A_listing_of_buckets_has_only_those_with_a_key_although_one_voter_has_missed_deletes(int staleVoter)
+    {
+        var c = new ConsistentCluster(configure: static settings => settings with { ListPageKeys = 4 });
+        var (writer, stale) = (c.Cluster.Nodes[(staleVoter + 1) % 3], c.Cluster.Nodes[staleVoter]);
+        c.Run(10);
+        Key[] keys = [.. Names.SelectMany(static name => (Key[])[In("empty", name), In("last", name)])];
+        foreach (var key in keys) c.Put(writer, "v", key);
+        c.Cluster.Wire = (from, to, message) => to != stale || from == stale || message is not PaxosAccept;
+        foreach (var key in keys[..^1]) c.Put(writer, null, key);
+
+        var outcomes = c.Cluster.Begin(stale, new ListRequest(TypedBucket.OfType(ConsistentCluster.Type)));
+
+        Assert.Equal(["last"], NamesOf(Run(c, outcomes)));
+    }
+
+    [Fact]
+    public void A_listing_of_buckets_finds_a_key_behind_those_that_each_voter_lists_first()
+    {
+        var c = new ConsistentCluster();
+        c.Run(10);
+        var ring = c.Cluster.Ring;
+        Key[] keys = [.. Names.Select(static name => In("b", name)).GroupBy(ring.PartitionOf).MaxBy(Enumerable.Count)!];
+        foreach (var key in keys[..4]) c.Put(c.Cluster.Nodes[0], "v", key);
+
+        // Each voter misses the delete of another key.
+        for (var i = 0; i < 3; i++)
+        {
+            var (stale, deleted) = (c.Cluster.Nodes[i], keys[i]);
+            c.Cluster.Wire = (_, to, message) => to != stale || message is not PaxosAccept;
+            c.Put(c.Cluster.Nodes[(i + 1) % 3], null, deleted);
+        }
+
+        c.Cluster.Wire = static (_, _, _) => true;
+        var outcomes = c.Cluster.Begin(c.Cluster.Nodes[0], new ListRequest(TypedBucket.OfType(ConsistentCluster.Type)));
+
+        Assert.Equal(["b"], NamesOf(Run(c, outcomes)));
+    }
+
+    private static Key In(string bucket, string name) => Core.Key.Of(ConsistentCluster.Type, bucket, name);
+
     private static void WriteAll(ConsistentCluster c)
     {
         foreach (var name in Names) c.Put(c.Cluster.Nodes[0], "v", KeyOf(name));

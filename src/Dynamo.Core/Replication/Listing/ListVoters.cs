@@ -54,13 +54,15 @@ internal sealed class ListVoters
         _states[node] = states;
     }
 
-    /// <summary>Returns the voters whose keys together are complete, or null if too few are available.</summary>
+    /// <summary>Returns all usable voters, or null if their keys together would be incomplete.</summary>
+    /// <remarks>
+    /// In a mere majority, a version that is never chosen can hide the chosen one, or agree with a stale voter.
+    /// </remarks>
     /// <param name="partition">The group's partition.</param>
-    /// <param name="owners">The partition's owners, which are preferred in this order to spread the load.</param>
+    /// <param name="owners">The partition's owners.</param>
     /// <param name="isAvailable">The test whether a node can be queried.</param>
-    /// <param name="takeAll">Whether to return the other usable voters too.</param>
     public ImmutableArray<NodeId>? Choose(
-        PartitionId partition, ImmutableArray<NodeId> owners, Func<NodeId, bool> isAvailable, bool takeAll)
+        PartitionId partition, ImmutableArray<NodeId> owners, Func<NodeId, bool> isAvailable)
     {
         var reported = owners.Union(_states.Keys)
             .Where(node => _states.GetValueOrDefault(node)?.Count > partition.Index)
@@ -72,7 +74,7 @@ internal sealed class ListVoters
 
         var needed = first.Role == GroupRole.Active ? first.Majority : Math.Max(first.Majority, first.SourcesNeeded);
         if (voters.Count < needed) return null;
-        return [.. voters.Take(takeAll ? voters.Count : needed).Select(static voter => voter.Node).Order()];
+        return [.. voters.Select(static voter => voter.Node).Order()];
     }
 
     private readonly record struct State(int Epoch, GroupRole Role, bool IsSource, int Majority, int SourcesNeeded)
