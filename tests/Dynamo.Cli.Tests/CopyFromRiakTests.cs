@@ -177,8 +177,11 @@ public sealed class CopyFromRiakTests : IAsyncLifetime
         Assert.EndsWith("--from can name any other node of the source.\n", run.Error);
     }
 
-    private Task<ToolRun> Copy(params string[] more) =>
-        ToolRun.Of(["copy", "--from", _riak.Url, "--to", Node.Url, "--notes", _folder.File("notes"), .. more]);
+    // The recordings are those of the HTTP port.
+    private Task<ToolRun> Copy(params string[] more) => ToolRun.Of(
+    [
+        "copy", "--from", _riak.Url, "--from-pb", "none", "--to", Node.Url, "--notes", _folder.File("notes"), .. more,
+    ]);
 
     private async Task<ImmutableArray<Sibling>> Found(string bucket, string key) => Assert.IsType<Found>(await Node.Get(bucket, key)).Siblings;
 

@@ -121,6 +121,11 @@ internal sealed class CopyCommand
         "--source-id", "NAME",
         "Identify a Riak source by this name. Default: the checkpoint, then its first ring member.");
 
+    private readonly Option<string?> _protocolBuffers = Valued<string?>(
+        "--from-pb", "HOST:PORT",
+        $"Read Riak's metadata at this Protocol Buffers port. Default: port {RiakPort.DefaultPort} of --from. "
+        + $"With '{CopySources.NoPort}', it is read from HTTP headers, which can garble it.");
+
     private readonly Option<bool> _deletes = Flag("--deletes", "Delete copied keys that the source no longer has.");
     private readonly Option<bool> _dryRun = Flag("--dry-run", "List buckets and count their keys, without writing.");
 
@@ -153,7 +158,7 @@ internal sealed class CopyCommand
         {
             _from, _to, _types, _buckets, _deletes, _dryRun, _verify, _rate, _parallel, _notes, _allowStale, _sourceId,
             _keyFile, _tables, _as, _region, _undelete, _follow, _streams, _cutover, _export, _existing, _readUnits,
-            _resume, _allTypes, _enableTtl,
+            _resume, _allTypes, _enableTtl, _protocolBuffers,
         };
         foreach (var option in _sourceAccess.All) command.Options.Add(option);
         command.Validators.Add(result =>
@@ -173,6 +178,8 @@ internal sealed class CopyCommand
                 result.AddError("--verify cannot be combined with --deletes or --dry-run.");
             if (result.GetValue(_follow) && result.GetValue(_dryRun))
                 result.AddError("--follow cannot be combined with --dry-run.");
+            if (result.GetValue(_protocolBuffers) is { } port && RiakPort.Parse(port) is null)
+                result.AddError($"--from-pb must be an address such as riak:8087, or {CopySources.NoPort}.");
             if (result.GetValue(_readUnits) < 1) result.AddError("--read-units must be 1 or more.");
             if (result.GetValue(_resume) && (!result.GetValue(_verify) || result.GetValue(_follow)))
                 result.AddError("--resume needs --verify, without --follow. A copy always continues where it ended.");
@@ -227,10 +234,11 @@ internal sealed class CopyCommand
             parse.GetValue(_allowStale), Retry)
         {
             KeyFile = parse.KeyFile(_keyFile),
+            ProtocolBuffers = parse.GetValue(_protocolBuffers),
         };
         using var source = await sources.Open(from, cancel);
         if (source is RiakSource) Reject(parse, "does not apply to Riak", _tables, _existing, _allTypes);
-        else Reject(parse, "applies only to Riak", _sourceId);
+        else Reject(parse, "applies only to Riak", _sourceId, _protocolBuffers);
         if (source is not BackupSource) Reject(parse, "applies only to backups", _undelete, _enableTtl);
         using var target = await OpenTarget(parse, cancel);
         var options = WithOwnBackup(selection, source, target.Reader) with
@@ -263,7 +271,8 @@ internal sealed class CopyCommand
     private async Task FromDynamoDb(
         ParseResult parse, DynamoDbEndpoint endpoint, CopyOptions options, CopyReport report, CancellationToken cancel)
     {
-        Reject(parse, "does not apply to DynamoDB", _types, _buckets, _sourceId, _enableTtl, _allTypes);
+        Reject(
+            parse, "does not apply to DynamoDB", _types, _buckets, _sourceId, _protocolBuffers, _enableTtl, _allTypes);
         if (Directory.Exists(options.CutoverFile))
             throw UsageError("--cutover-file must name a file, not a directory.");
         var (access, parallel) = (_sourceAccess.Read(parse), parse.GetValue(_parallel) ?? DefaultParallel);

@@ -13,8 +13,13 @@ namespace Dynamo.Cli.Copy;
 /// <param name="retry">The retry policy.</param>
 internal sealed class CopySources(NodeAccess access, int parallel, bool allowStale, TransientRetry retry)
 {
+    public const string NoPort = "none";
+
     /// <summary>The key file for encrypted backups; null for none.</summary>
     public string? KeyFile { get; init; }
+
+    /// <summary>Riak's Protocol Buffers port as HOST:PORT, <see cref="NoPort"/>, or null for the default.</summary>
+    public string? ProtocolBuffers { get; init; }
 
     /// <summary>Opens a directory with backups, or connects to Riak or Dynamo.</summary>
     /// <exception cref="CommandFailure">It cannot be used.</exception>
@@ -62,9 +67,11 @@ internal sealed class CopySources(NodeAccess access, int parallel, bool allowSta
         }
 
         // With riak_control enabled, Riak serves /admin/cluster too, but never /admin/versions.
-        return status == HttpStatusCode.NotFound
-            ? await RiakSource.Open(node, credentials, parallel, retry, cancel)
-            : throw Failure($"{url.Authority}: {body.Trim()}");
+        if (status != HttpStatusCode.NotFound) throw Failure($"{url.Authority}: {body.Trim()}");
+        var riak = await RiakSource.Open(node, credentials, parallel, retry, cancel);
+        if (ProtocolBuffers != NoPort)
+            riak.Port = new RiakPort(RiakPort.Parse(ProtocolBuffers ?? url.Host)!, credentials, url.Scheme == "https");
+        return riak;
     }
 
     private static JsonObject? AsDynamoCluster(string body)

@@ -14,12 +14,15 @@ namespace Dynamo.Cli.Copy;
 /// <remarks>
 /// Plain values are read conditionally, by ETag. Data types are always read in full, from <c>/datatypes</c> or
 /// <c>/counters</c>: when Riak merges their replicas it keeps the ETag of one, so the value can change without it.
+/// The headers of a value without siblings are ambiguous, so its metadata comes from the <see cref="RiakPort"/>.
 /// </remarks>
 internal sealed class RiakSource : ICopySource
 {
     // Checkpoints from before version 0.4.0 hold bare ETags, of values that may have been copied without some metadata.
-    // They lack this prefix, so those values are read once more.
-    private const string ETagPrefix = "etag:", DataTypeTag = "crdt";
+    // They lack these prefixes, so those values are read once more, as are those that were copied over HTTP alone.
+    private const string HttpPrefix = "etag:", ExactPrefix = "exact:", DataTypeTag = "crdt";
+
+    private const int MaxReads = 3;
 
     private readonly NodeClient _node;
     private readonly RiakClient _client;
@@ -48,6 +51,11 @@ internal sealed class RiakSource : ICopySource
 
     /// <summary>The identities that earlier copies may have used; empty if the operator has chosen one.</summary>
     public IReadOnlyList<string> Aliases { get; set; } = [];
+
+    /// <summary>The Protocol Buffers port, which the source disposes; null to read only over HTTP.</summary>
+    public RiakPort? Port { private get; set; }
+
+    private string ETagPrefix => Port is null ? HttpPrefix : ExactPrefix;
 
     /// <summary>Returns the identity for a node name, or for a name chosen by the operator.</summary>
     public static string IdOf(string name) => $"riak {name}";
@@ -163,12 +171,23 @@ internal sealed class RiakSource : ICopySource
 
     public void Dispose()
     {
+        Port?.Dispose();
         _client.Dispose();
         _node.Dispose();
         _slots.Dispose();
     }
 
     private async Task<ReadResponse> Read(ReadRequest request, ForeignVersions versions, CancellationToken cancel)
+    {
+        for (var i = 0; i < MaxReads; i++)
+            if (await TryRead(request, versions, cancel) is { } response) return response;
+        return ReadResponse.Failed(
+            $"Its version at {Port!.Address} differs from that over HTTP. Run the copy again if the key is being "
+            + "written, or else name a node of the same cluster with --from-pb.");
+    }
+
+    // Returns null if the two ports have returned different versions.
+    private async Task<ReadResponse?> TryRead(ReadRequest request, ForeignVersions versions, CancellationToken cancel)
     {
         var key = request.Key;
         var etag = request.Tag.StartsWith(ETagPrefix, StringComparison.Ordinal) ? request.Tag[ETagPrefix.Length..] : "";
@@ -186,6 +205,9 @@ internal sealed class RiakSource : ICopySource
         if (key.IsData && plain.Count > 0)
             return ReadResponse.Failed("It has a plain value in a bucket of data types. Remove that in Riak.");
 
+        if (Port is not null && response.Status == HttpStatusCode.OK && plain.Count == 1)
+            return await WithExactMetadata(Port, key, response, cancel);
+
         var values = new List<(string, long, Value)>();
         foreach (var sibling in plain)
         {
@@ -197,6 +219,17 @@ internal sealed class RiakSource : ICopySource
         if (plain.Count == siblings.Count) return ReadResponse.Found(record, ETagPrefix + response.ETag);
         var data = await ReadDataType(request, versions, response.Timestamp, cancel);
         return data.Status == ReadStatus.Found ? data with { Record = data.Record.Merge(record) } : data;
+    }
+
+    private static async Task<ReadResponse?> WithExactMetadata(
+        RiakPort port, Key key, RiakResponse response, CancellationToken cancel)
+    {
+        // Metadata with the name ETag is appended to that header.
+        var vtag = response.ETag.Split('"')[0];
+        if (await port.ReadHeads(key, cancel) is not [var head] || head.Vtag.ToStringUtf8() != vtag) return null;
+        return RiakValues.Convert(head, response.Body, out var value) is { } error
+            ? ReadResponse.Failed(error.Message)
+            : ReadResponse.Found(ForeignVersions.Of([(vtag, response.Timestamp, value)]), ExactPrefix + vtag);
     }
 
     private async Task<ReadResponse> ReadDataType(

@@ -1,14 +1,18 @@
 using System.Net;
 using System.Text;
+using System.Text.Unicode;
 using Dynamo.Core;
 using Dynamo.Http;
+using Dynamo.Riak;
+using Dynamo.Riak.Messages;
+using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Primitives;
 using Microsoft.Net.Http.Headers;
 
 namespace Dynamo.Cli.Copy;
 
-/// <summary>Converts Riak's HTTP representation of an object to values.</summary>
+/// <summary>Converts Riak's representations of an object to values.</summary>
 /// <remarks>
 /// Riak returns user metadata under the name that it was stored with. Only HTTP clients add the prefix
 /// <c>X-Riak-Meta-</c>, so every header that belongs neither to Riak nor to HTTP is metadata.
@@ -89,6 +93,43 @@ internal sealed class RiakValues(IEnumerable<string> commonHeaders)
         return error;
 
         void Add(string name, string text) => headers[name] = StringValues.Concat(headers[name], text);
+    }
+
+    /// <summary>Converts a body and its head from the Protocol Buffers port. Fails if Dynamo cannot store it.</summary>
+    /// <remarks>The charset and the names of metadata take the form that they have after a copy over HTTP.</remarks>
+    public static DynamoError? Convert(RpbContent head, byte[] body, out Value value)
+    {
+        head.Value = UnsafeByteOperations.UnsafeWrap(body);
+        if (head.Charset.Length > 0)
+        {
+            head.ContentType = ByteString.CopyFrom([.. head.ContentType.Span, .. "; charset="u8, .. head.Charset.Span]);
+            head.ClearCharset();
+        }
+
+        if (head.ContentEncoding.Span.SequenceEqual("identity"u8)) head.ClearContentEncoding();
+        var names = head.Usermeta.Select(static pair => pair.Key.ToStringUtf8())
+            .ToHashSet(StringComparer.OrdinalIgnoreCase);
+        foreach (var pair in head.Usermeta)
+        {
+            if (pair.Key.ToStringUtf8() is var name && HasPrefix(name, MetaPrefix)
+                && !names.Contains(name[MetaPrefix.Length..]))
+                pair.Key = ByteString.CopyFrom(pair.Key.Span[MetaPrefix.Length..]);
+        }
+
+        // Riak allows a name several times, and joins its values in a header.
+        List<RpbPair> joined =
+            [.. head.Usermeta.GroupBy(static pair => pair.Key, static pair => pair.Value).Select(Join)];
+        head.Usermeta.Clear();
+        head.Usermeta.AddRange(joined);
+        if (joined.TrueForAll(static pair => Utf8.IsValid(pair.Key.Span))) return RiakContents.Read(head, out value);
+        value = new Value();
+        return DynamoError.Invalid("The name of a metadata entry is not UTF-8. Rename it in Riak.");
+
+        static RpbPair Join(IGrouping<ByteString, ByteString> values) => new()
+        {
+            Key = values.Key,
+            Value = values.Aggregate(static (x, y) => ByteString.CopyFrom([.. x.Span, .. ", "u8, .. y.Span])),
+        };
     }
 
     private static bool HasPrefix(string name, string prefix) =>

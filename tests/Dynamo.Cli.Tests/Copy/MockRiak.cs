@@ -14,8 +14,9 @@ namespace Dynamo.Cli.Tests.Copy;
 /// </remarks>
 internal sealed class MockRiak : IAsyncDisposable
 {
+    public const int NVal = 3;
+
     private const string Date = "Fri, 20 Nov 2026 07:40:10 GMT";
-    private const int NVal = 3;
 
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
     private readonly CancellationTokenSource _stop = new();
@@ -26,7 +27,10 @@ internal sealed class MockRiak : IAsyncDisposable
     {
         _listener.Start();
         _accepting = Accept();
+        ProtocolBuffers = new MockRiakPort(Objects);
     }
+
+    public MockRiakPort ProtocolBuffers { get; }
 
     public string Url => $"http://{_listener.LocalEndpoint}";
 
@@ -61,6 +65,7 @@ internal sealed class MockRiak : IAsyncDisposable
         await _stop.CancelAsync();
         _listener.Stop();
         await _accepting;
+        await ProtocolBuffers.DisposeAsync();
         _stop.Dispose();
     }
 
@@ -172,7 +177,9 @@ internal sealed class MockRiak : IAsyncDisposable
         if (stored.Siblings is [var only])
         {
             // Repeated names are merged into one header, and metadata keeps the name it was stored under.
+            // Webmachine replaces the header Server.
             var merged = only.Headers.Select(static header => header.Split(": ", 2))
+                .Where(static header => header[0] != "Server")
                 .GroupBy(static header => header[0], static header => header[1])
                 .Select(static values => $"{values.Key}: {string.Join(", ", values)}");
             return Response(200, only.Body,

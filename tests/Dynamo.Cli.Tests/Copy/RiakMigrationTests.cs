@@ -76,15 +76,59 @@ public sealed class RiakMigrationTests : CopyFixture
         Assert.Contains("2 keys, 0 copied, 0 unchanged; 2 deleted or expired", (await Migrate(0)).Text);
     }
 
-    [Fact]
-    public async Task Metadata_written_over_protocol_buffers_is_copied_but_proxy_headers_are_not()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Metadata_written_over_protocol_buffers_is_copied_but_proxy_headers_are_not(bool isHttpOnly)
     {
         _riak.ProxyHeader = "X-Request-Id: 17";
         _riak["k"] = RiakObject.Text("v", "color: blue", "X-Riak-Meta-Owner: ann");
         _riak["s"] = new RiakObject(new RiakSibling("1", "a", "color: red", "Date: today"), new RiakSibling("2", "b"));
-        await Migrate(0);
+        await Migrate(0, isHttpOnly ? ["--from-pb", "none"] : []);
         Assert.Equal(["Owner=ann", "color=blue"], Metadata(Assert.Single(await Values(_target, "b", "k"))));
         Assert.Equal(["Date=today", "color=red"], (await Values(_target, "b", "s")).SelectMany(Metadata));
+    }
+
+    [Fact]
+    public async Task A_single_value_keeps_the_metadata_and_index_terms_that_HTTP_headers_garble()
+    {
+        _riak["k"] = RiakObject.Text(
+            "v", "Server: web1", "Date: today", "Link: home", "age: 7", "X-Riak-Meta-Owner: ann",
+            "x-riak-index-name_bin: Doe, J", "x-riak-index-name_bin: Roe");
+
+        await Migrate(0);
+
+        var value = Assert.Single(await Values(_target, "b", "k"));
+        Assert.Equal(
+            ["Date=today", "Link=home", "Owner=ann", "Server=web1", "age=7"],
+            Metadata(value).Where(static entry => !entry.StartsWith("header:", StringComparison.Ordinal)));
+        Assert.Equal((true, true, false), (await IsIndexed("Doe, J"), await IsIndexed("Roe"), await IsIndexed("Doe")));
+        await Migrate(0, "--verify");
+    }
+
+    [Fact]
+    public async Task A_term_that_a_copy_over_HTTP_has_split_is_reported_and_corrected()
+    {
+        _riak["k"] = RiakObject.Text("v", "x-riak-index-name_bin: Doe, J");
+        await Migrate(0, "--from-pb", "none");
+
+        Assert.Equal("b/k: index terms differ.\n", (await Migrate(1, "--verify")).Error);
+        await Migrate(0);
+
+        Assert.Equal((true, false), (await IsIndexed("Doe, J"), await IsIndexed("Doe")));
+    }
+
+    [Fact]
+    public async Task A_copy_fails_and_names_the_remedy_unless_the_Protocol_Buffers_port_has_the_value()
+    {
+        _riak["k"] = RiakObject.Text("v");
+        await using var other = new MockRiak();
+        other["k"] = RiakObject.Text("another");
+
+        Assert.Contains("--from-pb", (await Migrate(1, "--from-pb", other.ProtocolBuffers.Address)).Error);
+        other.ProtocolBuffers.ClosesConnections = true;
+        Assert.Contains("--from-pb none", (await Migrate(1, "--from-pb", other.ProtocolBuffers.Address)).Error);
+        Assert.Equal("", await Read(_target, "b", "k"));
     }
 
     [Fact]
@@ -259,8 +303,18 @@ public sealed class RiakMigrationTests : CopyFixture
         using (checkpoint) Assert.Equal(raw.SQLITE_OK, raw.sqlite3_exec(checkpoint, sql));
     }
 
-    private async Task<ToolRun> Migrate(int exitCode, params string[] options) =>
-        Exits(exitCode, await Copy(_riak.Url, _target, options));
+    private async Task<ToolRun> Migrate(int exitCode, params string[] options)
+    {
+        if (!options.Contains("--from-pb")) options = [.. options, "--from-pb", _riak.ProtocolBuffers.Address];
+        return Exits(exitCode, await Copy(_riak.Url, _target, options));
+    }
+
+    private async Task<bool> IsIndexed(string name)
+    {
+        using var http = new HttpClient();
+        var query = new Uri($"{_target["node1"].Url}/buckets/b/index/name_bin/{Uri.EscapeDataString(name)}");
+        return await http.GetStringAsync(query) == """{"keys":["k"]}""";
+    }
 
     private async Task<int> Count(string key) => (int)await _target["node1"].Counter("b", key).Get();
 }
