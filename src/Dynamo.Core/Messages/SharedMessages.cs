@@ -52,4 +52,10 @@ internal sealed record RowDamaged(PartitionId Partition, Key? Key) : Message
 internal sealed record PeerDisconnected(NodeId Node) : Message;
 
 /// <summary>A replica's report to its own node that writes to keys in watched buckets have completed.</summary>
-internal sealed record RowsChanged(ImmutableArray<Key> Keys) : Message;
+internal sealed record RowsChanged(ImmutableArray<Key> Keys) : Message
+{
+    /// <summary>The report that the store has lost rows which it does not name, so every watch must reset.</summary>
+    public static RowsChanged Unknown { get; } = new([]) { HasUnknownKeys = true };
+
+    public bool HasUnknownKeys { get; private init; }
+}

@@ -29,11 +29,15 @@ internal sealed class ChangeReporter(NodeId self, Func<ClusterView?> latestView)
     }
 
     /// <summary>Reports a corrupt row, which may have been the only copy of a value that a consumer has read.</summary>
-    /// <remarks>It is reported only once, because the consumer's read finds it again until it is repaired.</remarks>
+    /// <remarks>
+    /// It is reported only once, because the consumer's read finds it again until it is repaired. If there are too many
+    /// to remember, the watches are reset instead.
+    /// </remarks>
     public void OnCorruption(Key key, Effects effects)
     {
-        if (_corruptKeys.Count < MaxCorruptKeys && IsWatched(key.Bucket) && _corruptKeys.Add(key))
-            effects.Send(self, new RowsChanged([key]));
+        if (!IsWatched(key.Bucket) || _corruptKeys.Contains(key) || _corruptKeys.Count > MaxCorruptKeys) return;
+        _corruptKeys.Add(key);
+        effects.Send(self, _corruptKeys.Count > MaxCorruptKeys ? RowsChanged.Unknown : new RowsChanged([key]));
     }
 
     /// <summary>Returns the report for all writes in progress, or null. Call this when the replica stops.</summary>

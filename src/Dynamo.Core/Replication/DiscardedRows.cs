@@ -15,6 +15,7 @@ internal static class DiscardedRows
             effects.Send(self, new RowDamaged(partition, Key: null));
         }
 
+        if (discarded.Count > 0) effects.Send(self, RowsChanged.Unknown);
         return discarded.Select(static row => row.Partition);
     }
 }

@@ -39,7 +39,7 @@ internal sealed class WatchBufferServer
     }
 
     /// <inheritdoc cref="LogPosition.Lineage"/>
-    public uint Lineage { get; }
+    public uint Lineage { get; private set; }
 
     /// <summary>The total size of the entries.</summary>
     public long Bytes { get; private set; }
@@ -81,6 +81,20 @@ internal sealed class WatchBufferServer
         served.Waiting.RemoveAll(waiter => waiter.Node == from);
         served.Waiting.Add(new Waiter(from, get.From, now + HoldTime));
         Respond(served, now, effects);
+    }
+
+    /// <summary>Replaces the lineage and all logs, which resets every cursor.</summary>
+    public void OnDataLoss(Effects effects)
+    {
+        // It stays odd, because 0 means none.
+        Lineage += 2 * (uint)(1 + _random.Below(int.MaxValue));
+        foreach (var (bucket, served) in _logs.ToList())
+        {
+            Discard(served);
+            var log = new WatchBuffer(bucket, served.Log.NVal, new LogPosition(NewLogId(Lineage), 0), []);
+            _logs.Add(bucket, new ServedLog(log) { LastRead = served.LastRead });
+            foreach (var waiter in served.Waiting) effects.Send(waiter.Node, log.Read(waiter.From));
+        }
     }
 
     /// <summary>Discards the logs of buckets that are no longer watched, or whose n_val has changed.</summary>

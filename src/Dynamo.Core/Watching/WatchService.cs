@@ -77,6 +77,10 @@ internal sealed class WatchService : INodeMachine
     {
         switch (message)
         {
+            case RowsChanged { HasUnknownKeys: true }:
+                _logs.OnDataLoss(effects);
+                if (_hasEntry) WriteEntry(effects);
+                break;
             case RowsChanged changed:
                 foreach (var key in changed.Keys)
                     if (_logs.Append(key, now)) _statistics.CountChange();
@@ -143,7 +147,12 @@ internal sealed class WatchService : INodeMachine
     /// <param name="unreported">The reports that are queued, or that replicas still owe.</param>
     public StoreChange? Seal(IEnumerable<RowsChanged> unreported)
     {
-        foreach (var key in unreported.SelectMany(static changed => changed.Keys)) _logs.Append(key, default);
+        foreach (var changed in unreported)
+        {
+            if (changed.HasUnknownKeys) _logs.OnDataLoss(new Effects());
+            foreach (var key in changed.Keys) _logs.Append(key, default);
+        }
+
         return _hasEntry ? _logs.Seal() : null;
     }
 

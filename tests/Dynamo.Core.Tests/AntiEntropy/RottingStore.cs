@@ -9,6 +9,7 @@ namespace Dynamo.Core.Tests;
 internal class RottingStore : DispatchProxy, IRowRebuilder
 {
     private readonly HashSet<Key> _corrupt = [];
+    private readonly List<(PartitionId Partition, Key? Key)> _discarded = [];
     private VirtualCluster _cluster = null!;
     private NodeId _node;
 
@@ -39,6 +40,14 @@ internal class RottingStore : DispatchProxy, IRowRebuilder
         _corrupt.Add(key);
     }
 
+    /// <summary>Removes a row, and reports it to the next scan as one whose key is unreadable.</summary>
+    public void CorruptKey(Key key)
+    {
+        var partition = _cluster.Ring.PartitionOf(key);
+        _cluster.Store(_node).Enqueue([new StoreChange.RemoveRecord(partition, key)], static _ => { });
+        _discarded.Add((partition, null));
+    }
+
     public bool IsCorrupt(Key key) => _corrupt.Contains(key);
 
     public StoredRecord? Rebuild(PartitionId partition, Key key, StoredRecord copy) =>
@@ -51,8 +60,16 @@ internal class RottingStore : DispatchProxy, IRowRebuilder
         {
             StoreRead when !IsCached && IsCorrupt((Key)args![1]!) => new StoreRead(StoreReadStatus.Corrupt),
             IReadOnlyList<(Key Key, StoredRecord Stored)> page => page.Where(row => !IsCorrupt(row.Key)).ToList(),
+            IReadOnlyList<(PartitionId Partition, Key? Key)> => TakeDiscarded(),
             var other => other,
         };
+
+    private (PartitionId Partition, Key? Key)[] TakeDiscarded()
+    {
+        var taken = _discarded.ToArray();
+        _discarded.Clear();
+        return taken;
+    }
 
     private WriteResult? OnWrite(NodeId node, IReadOnlyList<StoreChange> changes)
     {

@@ -58,6 +58,9 @@ internal sealed class RowRemoval(ConsensusNode node, ConsensusGroup group) : Con
             var removed = keepsIntactRows ? keys.FindAll(IsCorrupt) : keys;
             if (keepsIntactRows && removed.Count > 0) group.OnDamage();
             if (!IsCurrent) return;
+
+            // No copy may follow, and the key is then gone without a write.
+            if (keepsIntactRows) removed.ForEach(Node.ReportToWatchers);
             Node.Budget.Write([.. removed.Select(group.Rows.Remove)], () =>
             {
                 if (IsCurrent) WakeAt(Node.Now);
