@@ -70,7 +70,8 @@ public sealed class AcceptLossTests : IDisposable
         Assert.Contains("Partitions left: 17", run.Error);
         Assert.Equal(
             Enumerable.Repeat("POST /admin/types/await-merge", 3).Prepend("POST /admin/types/accept-loss"),
-            server.Requests);
+            server.Requests.Where(static request => request != "GET /admin/cluster"));
+        Assert.Equal(exitCode == 0, run.Error.Contains("dynamo wait restored", StringComparison.Ordinal));
     }
 
     private static async Task AssertClosedUntilAccepted(EmbeddedCluster cluster, long version)

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Dynamo.Cli.Backup;
+using Dynamo.Cli.Diagnosis;
 using Dynamo.Cli.Http;
 using Dynamo.Core.Consensus;
 using Dynamo.Http;
@@ -40,6 +41,7 @@ internal static class BucketTypeCommand
         rows, which takes longer the more they store. If you interrupt it, run it again; that also accepts any loss
         that has occurred since. If a data directory returns that a merge has missed, its node keeps the rows, and
         this command merges them. A table whose name has been used again returns as NAME.recovered-ID.
+        Afterwards, the command prints the reports of restored members, which name any backup that was left out.
 
         Examples:
           dynamo bucket-type accept-loss accounts --confirm
@@ -143,9 +145,36 @@ internal static class BucketTypeCommand
                 left = await retry.Try(attempt => PartitionsLeft(session, node, "await-merge", body, attempt), cancel);
             }
 
+            if (await RestoreNotes(session, parse, node, cancel) is [_, ..] notes)
+            {
+                body["restore_report"] = new JsonArray([.. notes.Select(static note => JsonValue.Create(note))]);
+                done = string.Join('\n', [done, .. notes, "Check the data, then run 'dynamo restore acknowledge'."]);
+            }
+
             await Report(session, parse, body, done);
             return ExitCode.Success;
         });
+    }
+
+    // The merge may have left out a restored backup. The loss has been accepted, so a failure here is only reported.
+    private static async Task<List<string>> RestoreNotes(
+        Session session, ParseResult parse, NodeClient node, CancellationToken cancel)
+    {
+        List<string> notes = [];
+        try
+        {
+            var reports = await RestoreReports.Read(node, session.Access(parse), cancel);
+            notes = reports.Notes;
+            reports.ThrowIfUnfinished();
+        }
+        catch (CommandFailure failure)
+        {
+            await session.Terminal.Error.WriteLineAsync(
+                $"{failure.Message.Trim()}\nIf a member was restored, run 'dynamo wait restored' for its report.",
+                CancellationToken.None);
+        }
+
+        return notes;
     }
 
     // Returns the number of partitions that were still merging at the node's timeout, or null once all serve.

@@ -89,7 +89,7 @@ internal sealed class SyncWorker : INodeMachine
     /// <summary>The time at which <see cref="OnTime"/> must be called. Earlier calls have no effect.</summary>
     public Instant Deadline => Instant.Min(
         Instant.Min(Instant.Min(_link.Deadline, _copies.Deadline), _scrubber?.Deadline ?? Instant.Never),
-        Instant.Min(_restoration?.Deadline ?? Instant.Never, NextStep));
+        Instant.Min(Instant.Min(_restoration?.Deadline ?? Instant.Never, _restoreReport.Deadline), NextStep));
 
     /// <summary>The source of the node's <see cref="BackgroundPace.TransferRate"/>.</summary>
     internal Func<double> TransferRate { private get; init; }
@@ -139,7 +139,7 @@ internal sealed class SyncWorker : INodeMachine
     void INodeMachine.OnWritten(WriteId id, WriteResult result, Instant now, Effects effects)
     {
         _restoration?.OnWritten(id, result, now, effects);
-        _restoreReport.OnWritten(id, result, effects);
+        _restoreReport.OnWritten(id, result, now, effects);
         _staleRows?.OnWritten(id, result, now, effects);
         CheckRestoreFinished(now);
     }
@@ -203,7 +203,7 @@ internal sealed class SyncWorker : INodeMachine
                 AdvanceCopies(now, effects);
                 return;
             case RestoredRowsIgnored ignored:
-                _restoreReport.OnRowsIgnored(ignored.Type, effects);
+                _restoreReport.OnRowsIgnored(ignored.Type, now, effects);
                 return;
             case AcknowledgeRestore acknowledge:
                 _restoreReport.Acknowledge(acknowledge.Id, IsRestoring, effects);
@@ -235,6 +235,7 @@ internal sealed class SyncWorker : INodeMachine
             KnowsDamage = _scrubber.Progress is { CorruptLeft: > 0 } or { Failed: > 0 };
         }
 
+        _restoreReport.OnTime(now, effects);
         if (_view is null) return;
         if (_totalAtRepairStart is not null) ReportProgress(effects);
         _link.OnTime(now, effects);

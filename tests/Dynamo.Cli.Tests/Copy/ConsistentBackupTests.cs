@@ -72,6 +72,31 @@ public sealed class ConsistentBackupTests : CopyFixture
         Assert.Equal(Keys, await ReadAll(cluster));
     }
 
+    [Fact]
+    public async Task Accepting_a_loss_reports_the_backups_that_it_has_left_out()
+    {
+        var cluster = await Start("shop", 3, onDisk: true, FastReaping);
+        await Fill(cluster, nVal: 3);
+        var backups = await Backup(cluster);
+        foreach (var key in Keys[4..]) Exits(0, await Run(cluster, "delete", "--type", "t", "b", key));
+        await WhenStored(cluster, records: 4);
+        string[] lost = ["node2", "node3"];
+        foreach (var node in lost) cluster.Kill(node);
+        foreach (var node in lost)
+        {
+            var data = Path.Combine(DataFolderOf(cluster), node);
+            Directory.Delete(data, recursive: true);
+            Exits(0, await ToolRun.Of("restore", "--from", Path.Combine(backups, node), "--data", data));
+        }
+
+        foreach (var node in lost) cluster.Restart(node);
+        await cluster.WhenConnected();
+        var accepted = Exits(0, await Run(cluster, "bucket-type", "accept-loss", "t", "--confirm"));
+
+        Assert.Matches("was restored. Its backup .* was left out.*dynamo copy", accepted.Text);
+        Assert.Equal(Keys[..4], await ReadAll(cluster));
+    }
+
     [Theory]
     [InlineData(1, true, 1)]
     [InlineData(1, false, 1)]

@@ -84,6 +84,36 @@ public sealed class ConsistentRestoreTests
         }
     }
 
+    [Fact]
+    public void The_report_of_an_ignored_backup_survives_failed_writes_and_a_restart()
+    {
+        var c = new ConsistentCluster();
+        var (first, second, survivor) = (c.Owners[0], c.Owners[1], c.Owners[2]);
+        PutAll(c, first, "old");
+        var (one, two) = (c.Cluster.TakeBackup(first), c.Cluster.TakeBackup(second));
+        foreach (var key in Keys[..20]) c.Put(first, text: null, key);
+        c.RunUntil(() => !Keys[..20].Any(key => c.RowAt(survivor, key).Exists));
+        c.Run(10);
+        Restore(c, first, one);
+        Restore(c, second, two);
+        c.Run(20);
+
+        c.Cluster.InterceptWrite = static (_, changes) =>
+            changes.Any(static change => change is StoreChange.PutMetadata { Name: RestoreReport.MetadataName })
+                ? new WriteResult("The disk is full.")
+                : null;
+        AcceptLoss(c, survivor);
+        c.Cluster.InterceptWrite = static (_, _) => null;
+        c.Run(5);
+        c.Cluster.Kill(first);
+        var before = c.Cluster.Observations.Count;
+        c.Cluster.Start(first);
+        c.Run(5);
+
+        var notes = c.Cluster.Observations.Skip(before).Select(static seen => seen.Observation);
+        Assert.Contains("accounts was left out", $"{Assert.Single(notes.OfType<Observation.RestoreNoted>())}");
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
