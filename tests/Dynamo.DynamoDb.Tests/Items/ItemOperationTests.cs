@@ -2,6 +2,7 @@ using Amazon.DynamoDBv2;
 using Amazon.DynamoDBv2.DataModel;
 using Amazon.DynamoDBv2.Model;
 using Dynamo.Core;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Dynamo.DynamoDb.Tests;
 
@@ -104,7 +105,7 @@ public sealed class ItemOperationTests : ItemTableTest
     [Fact]
     public async Task Concurrent_updates_through_one_node_do_not_compete()
     {
-        var node = new InterceptedNode(Cluster);
+        var node = NodeWithStoppedClock();
 
         await Task.WhenAll(Enumerable.Range(0, 12).Select(_ => node.Call(ItemOperations.UpdateItem, IncrementJson)));
 
@@ -117,7 +118,7 @@ public sealed class ItemOperationTests : ItemTableTest
     [Fact]
     public async Task An_update_is_evaluated_again_if_the_item_changes_before_its_write()
     {
-        var node = new InterceptedNode(Cluster);
+        var node = NodeWithStoppedClock();
         node.Before(static r => r is ConsistentWriteRequest, () => Db.PutItemAsync(Table, Row("a", ("n", 10))));
 
         await node.Call(ItemOperations.UpdateItem, IncrementJson);
@@ -128,7 +129,7 @@ public sealed class ItemOperationTests : ItemTableTest
     [Fact]
     public async Task An_update_is_not_evaluated_again_after_an_unknown_outcome()
     {
-        var node = new InterceptedNode(Cluster);
+        var node = NodeWithStoppedClock();
         node.Once(static r => r is ConsistentWriteRequest, static async execute =>
         {
             await execute();
@@ -144,7 +145,7 @@ public sealed class ItemOperationTests : ItemTableTest
     [Fact]
     public async Task An_unconditional_put_or_delete_does_not_read_the_item()
     {
-        var node = new InterceptedNode(Cluster);
+        var node = NodeWithStoppedClock();
 
         await node.Call(
             ItemOperations.PutItem, $"{{'TableName':'{Table}','Item':{{'pk':{{'S':'a'}},'n':{{'N':'1'}}}}}}");
@@ -216,6 +217,9 @@ public sealed class ItemOperationTests : ItemTableTest
         Assert.Equal("x", item["a"]?.AsString());
         Assert.Throws<InvalidDataException>(() => StoredItem.Decode(IndexedValue.Create([], [2, 0, .. attributes])));
     }
+
+    // A write is rejected and repeated if its definition expires from the cache before the node has learned its era.
+    private InterceptedNode NodeWithStoppedClock() => new(Cluster, new FakeTimeProvider(DateTimeOffset.UtcNow));
 
     public sealed class Cart
     {
