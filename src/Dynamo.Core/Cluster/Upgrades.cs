@@ -14,6 +14,7 @@ internal static class Upgrades
     [
         "Resending the .NET client's writes when a node stops responding",
         "ReindexAsync in ordinary buckets",
+        "Updates of the .NET client that keep an expiry time exactly",
         "Backups that restore a whole cluster without accept-loss",
         "Restores that keep deleted consistent keys deleted if one of their owners survives",
         "Indexes that include the writes in flight during their backfill",
@@ -22,7 +23,7 @@ internal static class Upgrades
         "Transactions that send one message to each node for all their keys",
         "Transactional reads of missing keys that write nothing",
         "Consistent queries of a local index that do not read the whole item collection",
-        "Keeping a copy of a region's disks away from its peer regions",
+        "Keeping a copy of a cluster's disks away from its peer regions and its linked cluster",
         "Traces that continue from the .NET client to the node",
     ];
 

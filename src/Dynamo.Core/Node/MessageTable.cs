@@ -102,8 +102,8 @@ internal static class MessageTable
         // Consistent buckets.
         Wire(100, ConsistentCall.Read, static m => new(To.Consensus, Request)
         {
-            Level = m.Operation is { Era.IsNone: false } or { Kind: OperationKind.NextEra }
-                ? Eras.Level
+            Level = m.Operation is { Era.IsNone: false } or { Kind: OperationKind.NextEra } ? Eras.Level
+                : m.Operation is { ExpiresAt: not 0 } ? Expiry.ExactLevel
                 : FormatLevel.Floor,
         }),
         Wire(101, ConsistentReply.Read, static m => new(To.Coordinator, Request)
@@ -193,6 +193,9 @@ internal static class MessageTable
         Wire(245, ShardRead.Read, To.Coordinator),
         Wire(251, EncryptionGet.Read, To.Telemetry),
         Wire(252, EncryptionGetReply.Read, To.Telemetry),
+
+        // Copies of a linked cluster.
+        Wire(254, LinkOriginNotice.Read, static _ => new(To.Membership) { Level = LinkOrigin.Level }),
 
         // Messages that never leave their node.
         Local<CoordinateWrite>(static m => new(To.Replica, Request, m.Partition)),

@@ -97,6 +97,7 @@ internal static class WireCases
         r => new ChangesGetReply(
             Any.Key(r).Bucket, new LogPosition(r.Next(), r.Next()), new LogPosition(r.Next(), r.Next()),
             Any.Many(r, 5, Name), r.Chance(0.5)),
+        r => new LinkOriginNotice(r.Next(), $"a:{r.Below(9999)}", r.Chance(0.5) ? "" : "b:9001", r.Chance(0.5)),
         r => new RemoteStatusGet(Any.Id(r), r.Next(), r.Next(), new Instant(r.Below(1 << 30))),
         r => new RemoteStatusReply(Any.Id(r), r.Next(), Any.Many(r, 5, Any.Node), Any.Many(r, 16, static x => (ushort)x.Below(5)), Any.Many(r, 3, Any.Node))
         {
@@ -138,7 +139,10 @@ internal static class WireCases
     public static readonly ImmutableArray<Func<Prng, ClientRequest>> Requests =
     [
         r => new GetRequest(AnyKey(r), Any.GetOptions(r) with { Reserves = (Reservation)r.Below(4) }),
-        r => Put(r) with { Options = Any.PutOptions(r) with { Reserved = Reserved(r) } },
+        r => Put(r) with
+        {
+            Options = Any.PutOptions(r) with { Reserved = Reserved(r), ExpiresAt = r.Below(2) * r.Below(1 << 30) },
+        },
         r => new DeleteRequest(Any.Key(r), Any.Bytes(r, r.Below(40)), Any.PutOptions(r), Any.GetOptions(r)),
         r => new ListRequest(MaybeBucket(r), Any.MaybeSpan(r)),
         r => new ConsistentWriteRequest(
