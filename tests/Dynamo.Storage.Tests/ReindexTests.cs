@@ -43,12 +43,32 @@ public sealed class ReindexTests : IDisposable
         Assert.Equal(2 * Items, Number("SELECT COUNT(*) FROM term"));
     }
 
-    [Fact]
-    public void The_flush_of_an_item_that_has_moved_leaves_no_outdated_candidate()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_size_of_a_partition_counts_the_current_terms(bool isCached)
+    {
+        Fill();
+        using var engine = Open(NeverMerges);
+        Backfill(engine, items: 3, payloadBytes: 1000, indexes: [1, 2, 3]);
+        if (isCached) Check(engine);
+        engine.Store(Write(0, 1000, [1], isReindexed: false));
+        engine.Store(Write(1, 1000, [1], isReindexed: false) with { IsBulk = true });
+
+        Assert.Equal(
+            _expected.Sum(static row =>
+                row.Key.BucketUtf8.Length + row.Key.Name.Length + RecordCodec.ToBytes(row.Value.Record).Length),
+            engine.Sizes()![P0].Bytes);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_item_that_has_changed_leaves_no_outdated_candidate(bool isReindexed)
     {
         Fill();
         MergeAll();
-        using (var engine = Open(NeverMerges)) engine.Store(Write(0, 1000, [3], isReindexed: false));
+        using (var engine = Open(NeverMerges)) engine.Store(Write(0, 900, [3], isReindexed));
 
         using var reopened = Open(NeverMerges);
         Assert.Equal(1, Number(reopened, $"SELECT COUNT(*) FROM staged WHERE state = {(int)TermState.ToAdd}"));

@@ -43,7 +43,7 @@ internal static class RowScans
             : [.. store.ScanKeys(partition, null, after, limit).Select(static row => (row.Key, (StoredRecord?)null))];
 
     /// <summary>Returns index rows in a range's direction, without reading their records if that is cheaper.</summary>
-    /// <remarks>Only a row's place and partition are set. After corruption its record may lack the term.</remarks>
+    /// <remarks>Only a row's place and partition are set. Its record may lack the term, as after corruption.</remarks>
     public static IReadOnlyList<IndexRow> ScanTerms(this INodeStore store, IndexRange range, int limit) =>
         store is IRowScanner scanner ? scanner.ScanTerms(range, limit)
         : range.IsDescending ? store.ScanIndexDescending(range, limit)

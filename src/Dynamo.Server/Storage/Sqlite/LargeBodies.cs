@@ -33,15 +33,11 @@ internal sealed class LargeBodies(Connection connection, LargeBodyCache? cache =
 
     /// <summary>Returns a row's record, which must not be modified, or null if it is missing or corrupt.</summary>
     public byte[]? Read(ReadOnlySpan<byte> outline, long large) =>
-        Read(IdIn(large)) is var body && body is not null && large < 0 ? RecordCodec.WithPayloadOf(outline, body) : body;
+        Read(IdIn(large)) is not { } body ? null : large < 0 ? RecordCodec.WithPayloadOf(outline, body) : body;
 
-    /// <summary>Returns the columns with which a record can keep a stored body, or null if it needs its own.</summary>
-    public (byte[] Outline, long Large)? KeepFor(Record record, long large, WireWriter scratch)
-    {
-        var (bytes, kept) = (RecordCodec.ToBytes(record, scratch), ~IdIn(large));
-        return bytes.Length > MaxInlineBytes && RecordCodec.MetadataOfConsistent(bytes, scratch) is { } outline
-            && bytes.AsSpan().SequenceEqual(Read(outline, kept)) ? (outline, kept) : null;
-    }
+    /// <summary>Returns the length of a row's record. Only a reindexed one needs its outline, and is read.</summary>
+    public long LengthOf(ReadOnlySpan<byte> outline, long large) =>
+        large < 0 && Read(outline, large) is { } record ? record.Length : LengthOf(large);
 
     private byte[]? Read(long id)
     {

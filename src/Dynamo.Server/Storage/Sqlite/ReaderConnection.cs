@@ -74,11 +74,12 @@ internal sealed class ReaderConnection(string path, SqliteOptions options, Large
     public RowSize? SizeOf(RecordRow id)
     {
         var row = _size ??= Prepare(
-            "SELECT deleted, LENGTH(body), large FROM record WHERE p = ?1 AND b = ?2 AND n = ?3");
+            "SELECT deleted, LENGTH(body), large, CASE WHEN large < 0 THEN body END "
+            + "FROM record WHERE p = ?1 AND b = ?2 AND n = ?3");
         row.Bind(1, id.Partition.Index).Bind(2, id.Key.BucketUtf8).Bind(3, id.Key.Name);
         using var reset = row.ResetOnExit();
         if (!row.Step()) return null;
-        var bytes = row.NumberOrNull(2) is { } large ? Bodies.LengthOf(large) : row.Number(1);
+        var bytes = row.NumberOrNull(2) is { } large ? Bodies.LengthOf(row.Bytes(3), large) : row.Number(1);
         return new RowSize(row.Number(0) == (long)RowKind.Deleted, bytes);
     }
 

@@ -49,7 +49,9 @@ internal sealed class WriterConnection : Connection
             if (options.DataKey is not null) Execute("PRAGMA secure_delete = OFF");
             _begin = Prepare("BEGIN IMMEDIATE");
             _commit = Prepare("COMMIT");
-            _selectPrevious = Prepare("SELECT deleted, LENGTH(body), large, CASE deleted WHEN 2 THEN body END FROM record WHERE p = ?1 AND b = ?2 AND n = ?3");
+            _selectPrevious = Prepare(
+                "SELECT deleted, LENGTH(body), large, CASE WHEN deleted = 2 OR large < 0 THEN body END "
+                + "FROM record WHERE p = ?1 AND b = ?2 AND n = ?3");
             _putRecord = Prepare("INSERT OR REPLACE INTO record VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)");
             _removeRecord = Prepare("DELETE FROM record WHERE p = ?1 AND b = ?2 AND n = ?3");
             _selectPreviousHint = Prepare("SELECT stamp, large FROM hint WHERE owner = ?1 AND b = ?2 AND n = ?3");
@@ -275,28 +277,41 @@ internal sealed class WriterConnection : Connection
         return true;
     }
 
-    // Keeps a large body that has the same payload. A logged record is newer than the row, and may have moved within an
-    // index that is being read.
+    // Fails if the payload differs, because the item may then have moved within an index that is being read.
     private bool TryPutReindexed(StoreChange.PutRecord put)
     {
         var (id, stored) = (new RecordRow(put.Partition, put.Key), put.Stored);
-        if (_memtable.Find(id) is not null || ReadPrevious(id) is not { } previous) return false;
-        var size = previous.Size;
-        if (previous.Large is { } large && _bodies.KeepFor(stored.Record, large, _scratch) is var (outline, kept))
+        var body = RecordCodec.ToBytes(stored.Record, _scratch);
+        if (_memtable.Find(id) is not null || ReadIntact(id) is not var (earlier, large)
+            || RecordCodec.MetadataOfConsistent(body, _scratch) is not { } outline
+            || !body.AsSpan().SequenceEqual(RecordCodec.WithPayloadOf(outline, earlier))) return false;
+        var previous = new PreviousRow(new RowSize(false, earlier.Length), large, IndexRows.TermsOf(earlier));
+        if (large is { } kept && body.Length > LargeBodies.MaxInlineBytes)
         {
             RaiseFormat(Schema.ReindexedVersion);
             var terms = IndexRows.TermsOf(outline);
             _index.Change(id, previous.Terms, terms, isReindexed: true);
-            Store(id.Partition, id.Key, stored, terms.Count > 0 ? RowKind.Indexed : RowKind.Plain, outline, kept);
+            var kind = terms.Count > 0 ? RowKind.Indexed : RowKind.Plain;
+            Store(id.Partition, id.Key, stored, kind, outline, ~LargeBodies.IdIn(kept));
         }
         else
         {
-            size = Replace(id, previous, stored, isReindexed: true).Size;
+            Replace(id, previous, stored, isReindexed: true);
         }
 
         _changed.Add((id, null));
-        _counts.Replace(id, previous.Size, size);
+        _counts.Replace(id, previous.Size, new RowSize(false, body.Length));
         return true;
+    }
+
+    private (byte[] Record, long? Large)? ReadIntact(RecordRow id)
+    {
+        var row = SelectRecord(id.Partition, id.Key);
+        using var reset = row.ResetOnExit();
+        if (!row.Step()
+            || !Rows.IsIntact(row, 0, id.Partition, id.Key.BucketUtf8, id.Key.Name, out var inline, out var large))
+            return null;
+        return (large is { } body ? _bodies.Read(inline, body) : inline.ToArray()) is { } record ? (record, large) : null;
     }
 
     private Statement SelectRecord(PartitionId partition, Key key) => (_selectRecord ??= Prepare(
@@ -407,7 +422,8 @@ internal sealed class WriterConnection : Connection
         using var reset = row.ResetOnExit();
         if (!row.Step()) return null;
         var large = row.NumberOrNull(2);
-        var size = new RowSize(row.Number(0) == (long)RowKind.Deleted, large is { } body ? _bodies.LengthOf(body) : row.Number(1));
+        var bytes = large is { } body ? _bodies.LengthOf(row.Bytes(3), body) : row.Number(1);
+        var size = new RowSize(row.Number(0) == (long)RowKind.Deleted, bytes);
         return new PreviousRow(size, large, row.Bytes(3) is { IsEmpty: false } indexed ? IndexRows.TermsOf(indexed) : []);
     }
 
