@@ -184,7 +184,7 @@ public sealed class SqliteDamageTests : IDisposable
         Fill(_ => { });
         Sql("PRAGMA user_version = 99");
         AssertOpenFails(
-            $"{_folder.Database} was written by a newer Dynamo: its format is 99, and this version supports up to 13.");
+            $"{_folder.Database} was written by a newer Dynamo: its format is 99, and this version supports up to 15.");
     }
 
     [Fact]
