@@ -95,7 +95,8 @@ public sealed class TestConductor(string directory)
 
     internal string Read(RoleName role, string name) => File.ReadAllText(PathOf(role, name));
 
-    internal string FailureOf(RoleName role) => HasSignalled(role, Failed) ? Read(role, Failed) : "its process crashed.";
+    internal string FailureOf(RoleName role) =>
+        HasSignalled(role, Failed) ? Read(role, Failed) : "its process crashed.";
 
     private string PathOf(RoleName role, string name) =>
         Path.Combine(directory, Uri.EscapeDataString($"{role.Name}.{name}"));

@@ -293,7 +293,8 @@ public sealed class ReindexTests : IDisposable
         Check(engine);
     }
 
-    private List<IndexRow> ExpectedRows() => [.. IndexOf(_expected.Select(static row => (P0, row.Key, row.Value)), All)];
+    private List<IndexRow> ExpectedRows() =>
+        [.. IndexOf(_expected.Select(static row => (P0, row.Key, row.Value)), All)];
 
     private void Check(SqliteEngine engine, int pageSize = 4096)
     {

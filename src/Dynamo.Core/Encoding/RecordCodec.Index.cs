@@ -67,7 +67,7 @@ internal static partial class RecordCodec
         return from.Count(MaxSiblings);
     }
 
-    /// <summary>Completes the version metadata of an <see cref="IndexedValue"/> with another record's payload.</summary>
+    /// <summary>Joins the version metadata of an <see cref="IndexedValue"/> and another record's payload.</summary>
     /// <returns>The encoded record, or null unless each has one value and nothing else.</returns>
     internal static byte[]? WithPayloadOf(ReadOnlySpan<byte> metadata, ReadOnlySpan<byte> other)
     {

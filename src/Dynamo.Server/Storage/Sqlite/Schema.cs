@@ -130,7 +130,7 @@ internal static class Schema
         : key.IsSorted || RecordCodec.HasIntent(record) ? TransactionalVersion
         : Version;
 
-    /// <summary>Raises the format to one without a redo log, or to its counterpart, in the open transaction.</summary>
+    /// <summary>Raises the format in the open transaction, and keeps the mark of a redo log.</summary>
     /// <remarks>A redo log of format 4 holds no row that needs this, and is replaced before any other write.</remarks>
     public static void Raise(Connection connection, int version)
     {

@@ -311,7 +311,8 @@ internal sealed class WriterConnection : Connection
         if (!row.Step()
             || !Rows.IsIntact(row, 0, id.Partition, id.Key.BucketUtf8, id.Key.Name, out var inline, out var large))
             return null;
-        return (large is { } body ? _bodies.Read(inline, body) : inline.ToArray()) is { } record ? (record, large) : null;
+        var record = large is { } body ? _bodies.Read(inline, body) : inline.ToArray();
+        return record is null ? null : (record, large);
     }
 
     private Statement SelectRecord(PartitionId partition, Key key) => (_selectRecord ??= Prepare(

@@ -5,7 +5,7 @@ internal sealed class MergeSchedule(StagedTerms staged, SqliteOptions options, l
 {
     public const int RowsPerStep = 2048;
 
-    /// <summary>The time after which a step ends, because commits wait for it and each row can cost a disk read.</summary>
+    /// <summary>The time limit of a step. Commits wait for it, and each row can cost a disk read.</summary>
     public static readonly TimeSpan StepTime = TimeSpan.FromMilliseconds(5);
 
     private long _knownBytes = staged.Bytes, _grownAt = openedAt, _pausedUntil;

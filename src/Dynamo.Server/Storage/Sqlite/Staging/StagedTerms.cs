@@ -73,10 +73,10 @@ internal sealed class StagedTerms
 /// <summary>The new state of a record's index row for one term.</summary>
 internal readonly record struct StagedChange(RecordRow Id, byte[] Term, TermState State);
 
-/// <summary>What remains to be done for an index row. The numbers are stored.</summary>
+/// <summary>The pending operation on an index row. The numbers are stored.</summary>
 internal enum TermState
 {
-    /// <summary>Nothing, because the table <c>term</c> is current.</summary>
+    /// <summary>None, because the table <c>term</c> is current.</summary>
     Written = 0,
     ToAdd = 1,
     ToRemove = 2,
