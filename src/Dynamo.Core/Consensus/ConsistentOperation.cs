@@ -40,7 +40,7 @@ internal sealed record ConsistentOperation(
     public SortRange? Range { get; init; }
 
     /// <summary>The rows of a bulk write or swap.</summary>
-    public RangeRows? Page { get; init; }
+    public KeyedRecords? Page { get; init; }
 
     /// <summary>The most rows of the range to read.</summary>
     public int Limit { get; init; }
@@ -117,7 +117,7 @@ internal sealed record ConsistentOperation(
             Capture = capture,
             Era = era,
         };
-        if (kind == OperationKind.Bulk) return operation with { Page = RangeRows.Read(ref from) };
+        if (kind == OperationKind.Bulk) return operation with { Page = KeyedRecords.Read(ref from) };
         if (kind == OperationKind.Range)
             return operation with { Range = from.SortRange(), Limit = from.Count(RangeReadRequest.MaxLimit) };
         if (!operation.ChangesIntent) return operation;

@@ -10,6 +10,9 @@ internal interface IRowScanner
     /// <inheritdoc cref="RowScans.ScanBetween"/>
     List<(Key Key, StoredRecord? Stored)> ScanBetween(PartitionId partition, RowBounds bounds, int limit, int? valueBytes);
 
+    /// <inheritdoc cref="RowScans.Pack"/>
+    bool Pack(PartitionId partition, RowBounds bounds, RowPacker to);
+
     /// <inheritdoc cref="RowScans.ScanTerms"/>
     IReadOnlyList<IndexRow> ScanTerms(IndexRange range, int limit);
 }
@@ -29,9 +32,6 @@ internal sealed record RowBounds(Key After, Key? Before)
 /// <summary>Scans that use <see cref="IRowScanner"/> where a store implements it.</summary>
 internal static class RowScans
 {
-    /// <summary>The <c>valueBytes</c> with which a scan of a sorted bucket may return any records.</summary>
-    public const int BallotsOnly = -1;
-
     private const int MaxKeysPerCall = 128;
 
     /// <summary>Returns a page of a partition's keys in order, each with its record if that is cheap to read.</summary>
@@ -41,6 +41,24 @@ internal static class RowScans
         store is IRowScanner scanner
             ? scanner.ScanAll(partition, after, limit, valueBytes)
             : [.. store.ScanKeys(partition, null, after, limit).Select(static row => (row.Key, (StoredRecord?)null))];
+
+    /// <summary>Adds the rows within some bounds of a sorted bucket in order. Returns whether all have fit.</summary>
+    /// <remarks>A corrupt row is added as unread, and may be above the bounds.</remarks>
+    public static bool Pack(this INodeStore store, PartitionId partition, RowBounds bounds, RowPacker to) =>
+        store is IRowScanner scanner ? scanner.Pack(partition, bounds, to) : store.PackKeys(partition, bounds, to);
+
+    /// <summary>Works like <see cref="Pack"/>, but adds every row as unread.</summary>
+    public static bool PackKeys(this INodeStore store, PartitionId partition, RowBounds bounds, RowPacker to)
+    {
+        // One more row tells whether the page is the last.
+        foreach (var (key, _) in store.ScanBetween(partition, bounds, int.CreateSaturating(to.Room + 1L), null))
+        {
+            if (to.IsFull) return false;
+            to.AddUnread(key.Name);
+        }
+
+        return true;
+    }
 
     /// <summary>Returns index rows in a range's direction, without reading their records if that is cheaper.</summary>
     /// <remarks>Only a row's place and partition are set. Its record may lack the term, as after corruption.</remarks>

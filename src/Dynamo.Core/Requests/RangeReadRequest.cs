@@ -19,8 +19,8 @@ internal sealed record RangeReadRequest(Key Partition, SortRange Range, int Limi
     /// <summary>The timeout, 1 millisecond to 1 hour, or null for the configured default.</summary>
     public TimeSpan? Timeout { get; init; }
 
-    /// <summary>Whether the items need no contexts. It is not serialized.</summary>
-    public bool OmitsContexts { get; init; }
+    /// <summary>The form in which the items are returned. It is not serialized.</summary>
+    public ItemForm Form { get; init; }
 
     /// <summary>Returns the rejection of a malformed request, otherwise null.</summary>
     public Outcome? Validate() =>
@@ -31,6 +31,19 @@ internal sealed record RangeReadRequest(Key Partition, SortRange Range, int Limi
         : Math.Max(Range.From.Length, Range.To?.Length ?? 0) is > SortRange.MaxBoundBytes and var bytes
             ? new BadRequest($"A bound has {bytes} bytes; a sort key has at most {SortedBucket.MaxSortKeyBytes}.")
         : null;
+}
+
+/// <summary>The forms in which a page can have its items.</summary>
+internal enum ItemForm
+{
+    /// <summary>A <see cref="KeyedValue"/>.</summary>
+    Whole,
+
+    /// <summary>A <see cref="KeyedValue"/> without a context.</summary>
+    WithoutContext,
+
+    /// <summary>Only the <see cref="RangePage.Payloads">payload</see>.</summary>
+    Payload,
 }
 
 /// <summary>An interval of sort keys, which are compared as unsigned bytes, and the direction to read it in.</summary>
@@ -73,9 +86,13 @@ internal sealed record SortRange(ReadOnlyMemory<byte> From, ReadOnlyMemory<byte>
 /// <param name="ContinueAfter">The sort key to pass to <see cref="SortRange.After"/>, or null at the end.</param>
 internal sealed record RangePage(ImmutableArray<KeyedValue> Items, ReadOnlyMemory<byte>? ContinueAfter) : Outcome
 {
+    /// <summary>The values without their terms, which replace the items for <see cref="ItemForm.Payload"/>.</summary>
+    /// <remarks>They share their arrays, so keeping a few can retain the whole page. They are not serialized.</remarks>
+    public List<ReadOnlyMemory<byte>>? Payloads { get; init; }
+
     public override bool IsSuccess => true;
 
-    public override string Sentence => $"{Items.Length} items.";
+    public override string Sentence => $"{Payloads?.Count ?? Items.Length} items.";
 }
 
 /// <summary>An item of a <see cref="RangePage"/>, with the result that a get of its key would have.</summary>

@@ -27,8 +27,8 @@ internal sealed record ScanRequest(string Bucket, ScanCursor From, PartitionId L
     /// </remarks>
     public ImmutableSortedDictionary<int, Ballot>? Eras { get; init; }
 
-    /// <inheritdoc cref="RangeReadRequest.OmitsContexts"/>
-    public bool OmitsContexts { get; init; }
+    /// <inheritdoc cref="RangeReadRequest.Form"/>
+    public ItemForm Form { get; init; }
 
     /// <summary>Returns the rejection of a malformed request, otherwise null.</summary>
     /// <param name="partitions">The number of partitions in the ring.</param>
@@ -57,7 +57,10 @@ internal sealed record ScanPage(ImmutableArray<KeyedValue> Items, ScanCursor? Ne
     /// <summary>The <see cref="ScanRequest.Eras"/> for the next page. They are not serialized.</summary>
     public ImmutableSortedDictionary<int, Ballot>? Eras { get; init; }
 
+    /// <inheritdoc cref="RangePage.Payloads"/>
+    public List<ReadOnlyMemory<byte>>? Payloads { get; init; }
+
     public override bool IsSuccess => true;
 
-    public override string Sentence => $"{Items.Length} items.";
+    public override string Sentence => $"{Payloads?.Count ?? Items.Length} items.";
 }

@@ -16,8 +16,13 @@ public sealed partial class Key
         bucket, TypedBucket.Utf8(bucket), [Separator],
         new Token(((UInt128.MaxValue / (uint)partitions) + 1) * (uint)partition.Index));
 
-    /// <summary>Returns the part of a key in this scope that the bounds of a range refer to.</summary>
-    internal ReadOnlySpan<byte> PlaceOf(Key key) => IsBucketScope ? key.Name : key.SortKey;
+    /// <summary>Returns the part of a name in this scope that the bounds of a range refer to.</summary>
+    internal ReadOnlySpan<byte> PlaceOf(ReadOnlySpan<byte> name) => IsBucketScope ? name : SortKeyOf(name);
+
+    /// <summary>Returns the key of a name in this sorted bucket. The name is not validated.</summary>
+    internal Key WithName(ReadOnlySpan<byte> name) => !IsBucketScope && HashedPart(name).SequenceEqual(HashedPart(_name))
+        ? new Key(Bucket, _bucketUtf8, name.ToArray(), Position)
+        : new Key(Bucket, _bucketUtf8, name.ToArray());
 
     /// <summary>Returns the inclusive bound of the keys of this scope from a place on.</summary>
     internal Key LowerBound(ReadOnlySpan<byte> from) => BoundAt(IsBucketScope && from.IsEmpty ? [0, 0] : from);

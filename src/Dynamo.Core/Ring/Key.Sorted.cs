@@ -19,8 +19,7 @@ public sealed partial class Key
     public ReadOnlySpan<byte> PartitionKey => IsSorted ? Unescaped(HashedPart(_name)) : UserName;
 
     /// <summary>The part of a sorted key that orders the items of its partition key. Empty for any other key.</summary>
-    public ReadOnlySpan<byte> SortKey =>
-        IsSorted ? _name.AsSpan(Math.Min(HashedPart(_name).Length + 1, _name.Length)) : default;
+    public ReadOnlySpan<byte> SortKey => IsSorted ? SortKeyOf(_name) : default;
 
     /// <summary>Creates a key in a sorted bucket from strings, which are ordered by their UTF-8 bytes.</summary>
     /// <inheritdoc cref="OfSorted(string, string, ReadOnlySpan{byte}, ReadOnlySpan{byte})"/>
@@ -113,6 +112,9 @@ public sealed partial class Key
 
     private static ReadOnlySpan<byte> HashedPart(ReadOnlySpan<byte> name) =>
         name.IndexOf(Separator) is >= 0 and var length ? name[..length] : name;
+
+    private static ReadOnlySpan<byte> SortKeyOf(ReadOnlySpan<byte> name) =>
+        name[Math.Min(HashedPart(name).Length + 1, name.Length)..];
 
     // Latin-1 maps each byte to one character and back.
     private static ReadOnlySpan<byte> Escaped(ReadOnlySpan<byte> part) => !part.ContainsAny(Separator, Escape) ? part

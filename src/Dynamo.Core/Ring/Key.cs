@@ -52,6 +52,9 @@ public sealed partial class Key : IEquatable<Key>, IComparable<Key>
     /// <summary>The key within the bucket: 1..4096 arbitrary bytes.</summary>
     public ReadOnlySpan<byte> Name => _name;
 
+    /// <summary>The array of <see cref="Name"/>, which must not be modified.</summary>
+    internal byte[] NameArray => _name;
+
     /// <summary>The key's position on the ring.</summary>
     internal Token Position => Volatile.Read(ref _positionHigh) is not NotHashed and var high
         ? new Token(new UInt128(high, _positionLow))

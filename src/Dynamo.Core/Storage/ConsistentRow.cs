@@ -37,7 +37,11 @@ internal readonly record struct ConsistentRow(Ballot Promised, Ballot Accepted, 
     public Instant ExpiresAt => Record.Intent is null ? new Instant(Record.NextExpiry) : Instant.Never;
 
     /// <summary>Returns whether a read may return the row without a round, if the voters agree on it.</summary>
-    public bool IsReadableAt(Instant now, ClusterView view) => Accepted.IsNone || (ExpiresAt > now && !view.Clock.IsWrong);
+    public bool IsReadableAt(Instant now, ClusterView view) => IsReadable(Accepted, ExpiresAt, now, view);
+
+    /// <inheritdoc cref="IsReadableAt"/>
+    public static bool IsReadable(Ballot accepted, Instant expiresAt, Instant now, ClusterView view) =>
+        accepted.IsNone || (expiresAt > now && !view.Clock.IsWrong);
 
     /// <summary>Returns the tombstone that gives a version to a key that has no row.</summary>
     /// <remarks>It deletes nothing, which its timestamp of 0 shows, so watchers are not told of it.</remarks>

@@ -111,7 +111,7 @@ internal sealed class IndexSource(
         var kept = new PriorityQueue<Item, IndexPlace>(Comparer<IndexPlace>.Create((x, y) => range.Compare(y, x)));
         var request = new RangeReadRequest(partitionKey, SortRange.All, RangeReadRequest.MaxLimit)
         {
-            OmitsContexts = true,
+            Form = ItemForm.WithoutContext,
         };
         IndexPlace? firstDropped = null;
         var (bytes, read, largeFrom) = (0L, 0L, (long)call.Store.Limits.PageSize * ItemCost / 2);

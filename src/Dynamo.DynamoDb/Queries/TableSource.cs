@@ -19,11 +19,12 @@ internal sealed class TableSource(ApiCall call, TableDefinition table) : IItemSo
         if (exclusiveStart is not null) range = range.After(table.KeyOfItem(exclusiveStart).SortKey);
         var request = new RangeReadRequest(table.KeyOfPartition(keys.Partition[0]), range, limit)
         {
-            OmitsContexts = true,
+            Form = ItemForm.Payload,
         };
-        return Decode(Pages.Range(
-            call.Node, request, next => next with { Limit = NextLimit(limit), Timeout = call.Remaining },
-            sortKey => IsSlowAfterRequest() && TryStopAt(keys.Partition[0].Bytes, sortKey)));
+        return Decode(
+            Pages.OfRange(call.Node, request, next => next with { Limit = NextLimit(limit), Timeout = call.Remaining }),
+            static page => page.Payloads,
+            page => page.ContinueAfter is { } last && IsSlowAfterRequest() && TryStopAt(keys.Partition[0].Bytes, last));
     }
 
     public IAsyncEnumerable<Item> Scan(Segment segment, Item? exclusiveStart, int limit)
@@ -31,7 +32,8 @@ internal sealed class TableSource(ApiCall call, TableDefinition table) : IItemSo
         if (call.Service.Hooks is { IsRepeatable: true })
         {
             var start = exclusiveStart is null ? null : table.KeyOfItem(exclusiveStart);
-            return Decode(new OrderedScan(call, table, segment).After(start));
+            return new OrderedScan(call, table, segment).After(start)
+                .Select(static value => StoredItem.From(value.Found)).OfType<Item>();
         }
 
         var ring = call.Node.Ring;
@@ -45,10 +47,11 @@ internal sealed class TableSource(ApiCall call, TableDefinition table) : IItemSo
         }
 
         if (first == end) return AsyncEnumerable.Empty<Item>();
-        var request = new ScanRequest(table.Bucket, from, new PartitionId(end - 1), limit) { OmitsContexts = true };
-        return Decode(Pages.Scan(
-            call.Node, request, next => next with { Limit = NextLimit(limit), Timeout = call.Remaining },
-            name => IsSlowAfterRequest() && TryStopAtName(name.Span)));
+        var request = new ScanRequest(table.Bucket, from, new PartitionId(end - 1), limit) { Form = ItemForm.Payload };
+        return Decode(
+            Pages.OfScan(call.Node, request, next => next with { Limit = NextLimit(limit), Timeout = call.Remaining }),
+            static page => page.Payloads,
+            page => page.Next is { } next && IsSlowAfterRequest() && TryStopAtName(next.After.Span));
     }
 
     // Tombstones stay while a replica is down. A page that had to get past all of them could time out on every attempt.
@@ -77,19 +80,25 @@ internal sealed class TableSource(ApiCall call, TableDefinition table) : IItemSo
         return (int)Math.Min(wanted + _markers, RangeReadRequest.MaxLimit);
     }
 
-    private async IAsyncEnumerable<Item> Decode(IAsyncEnumerable<KeyedValue> values)
+    private async IAsyncEnumerable<Item> Decode<TPage>(
+        IAsyncEnumerable<TPage> pages, Func<TPage, List<ReadOnlyMemory<byte>>?> payloadsOf, Func<TPage, bool> stopsAfter)
     {
-        await foreach (var value in values.ConfigureAwait(false))
+        await foreach (var page in pages.ConfigureAwait(false))
         {
-            if (StoredItem.From(value.Found) is not { } item)
+            foreach (var payload in payloadsOf(page) ?? [])
             {
-                _markers++;
-                continue;
+                if (StoredItem.OfPayload(payload) is not { } item)
+                {
+                    _markers++;
+                    continue;
+                }
+
+                _count++;
+                _bytes += item.Size;
+                yield return item;
             }
 
-            _count++;
-            _bytes += item.Size;
-            yield return item;
+            if (stopsAfter(page)) yield break;
         }
     }
 }

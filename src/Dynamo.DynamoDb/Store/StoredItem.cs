@@ -23,7 +23,7 @@ internal static class StoredItem
     /// <inheritdoc cref="From"/>
     public static AttributeValue? AttributesIn(Outcome outcome) => outcome switch
     {
-        Found found => AttributesIn(found.Siblings[0].Value!),
+        Found found => AttributesIn(IndexedValue.PayloadOf(found.Siblings[0].Value!)),
         NotFound => null,
         _ => throw ApiException.From(outcome),
     };
@@ -44,9 +44,7 @@ internal static class StoredItem
     /// <summary>Returns the form of an item, or for null of a marker, in a change log, which has no terms.</summary>
     public static Value ImageOf(Item? item, Stamp stamp = default) => new() { Body = BodyOf(terms: null, item, stamp) };
 
-    public static bool IsMarker(Value? value) =>
-        value is not null && IndexedValue.PayloadOf(value).Span is [MarkerFormat, > 0 and var length, .. var rest]
-        && rest.Length == length;
+    public static bool IsMarker(Value? value) => value is not null && IsMarker(IndexedValue.PayloadOf(value).Span);
 
     public static Stamp StampOf(Value value)
     {
@@ -75,13 +73,19 @@ internal static class StoredItem
 
     /// <summary>Returns the attributes in a value, without copying them, or null for a marker.</summary>
     /// <exception cref="InvalidDataException">The value is not an item in a known format.</exception>
-    public static Item? Decode(Value value) => AttributesIn(value) is { } map ? new Item(map) : null;
+    public static Item? Decode(Value value) => OfPayload(IndexedValue.PayloadOf(value));
 
-    private static AttributeValue? AttributesIn(Value value)
+    /// <summary>Works like <see cref="Decode"/> for a value without its terms.</summary>
+    public static Item? OfPayload(ReadOnlyMemory<byte> payload) =>
+        AttributesIn(payload) is { } map ? new Item(map) : null;
+
+    private static bool IsMarker(ReadOnlySpan<byte> payload) =>
+        payload is [MarkerFormat, > 0 and var length, .. var rest] && rest.Length == length;
+
+    private static AttributeValue? AttributesIn(ReadOnlyMemory<byte> payload)
     {
-        if (IsMarker(value)) return null;
-        var payload = IndexedValue.PayloadOf(value);
         var from = new WireReader(payload.Span);
+        if (IsMarker(from.Rest)) return null;
         var format = from.Byte();
         from.Bytes(payload.Length);
         if (format != Format || from.Failed)

@@ -14,7 +14,7 @@ internal readonly struct AttributeValue(AttributeType type, ReadOnlyMemory<byte>
     /// <summary>The deepest nesting of an attribute, and the longest document path. A scalar has one level.</summary>
     public const int MaxLevels = 32;
 
-    private const int DocumentOverhead = 3, MaxStackEntries = 256, MaxStackNameBytes = 256;
+    private const int MaxStackEntries = 256, MaxStackNameBytes = 256;
 
     private static readonly byte[] Booleans = [0, 1];
 
@@ -35,33 +35,7 @@ internal readonly struct AttributeValue(AttributeType type, ReadOnlyMemory<byte>
     public ValueEncoding.Entries Entries => new(bytes);
 
     /// <summary>Gets the size in bytes that DynamoDB counts toward its limits and consumed capacity.</summary>
-    public int Size
-    {
-        get
-        {
-            var size = 0;
-            switch (type)
-            {
-                case AttributeType.S or AttributeType.B:
-                    return bytes.Length;
-                case AttributeType.N:
-                    return AsNumber().Size;
-                case AttributeType.BOOL or AttributeType.NULL:
-                    return 1;
-                case AttributeType.L when NumberLists.SizeOf(bytes.Span) is { } numbers:
-                    return DocumentOverhead + numbers;
-                case AttributeType.L:
-                    foreach (var element in Elements) size += 1 + element.Size;
-                    return DocumentOverhead + size;
-                case AttributeType.M:
-                    foreach (var (name, value) in Entries) size += 1 + name.Length + value.Size;
-                    return DocumentOverhead + size;
-                default:
-                    foreach (var element in Elements) size += element.Size;
-                    return size;
-            }
-        }
-    }
+    public int Size => ValueMeasures.SizeOf(type, bytes.Span);
 
     public static bool operator ==(AttributeValue left, AttributeValue right) => left.Equals(right);
 
@@ -118,10 +92,13 @@ internal readonly struct AttributeValue(AttributeType type, ReadOnlyMemory<byte>
     public AttributeValue? Member(ReadOnlySpan<byte> name)
     {
         if (type != AttributeType.M) return null;
-        foreach (var entry in Entries)
+        var encoded = bytes.Span;
+        for (var at = 0; at < encoded.Length;)
         {
-            var order = entry.Name.Span.SequenceCompareTo(name);
-            if (order == 0) return entry.Value;
+            var order = ValueEncoding.ReadPrefixed(encoded, ref at).SequenceCompareTo(name);
+            if (order == 0) return ValueEncoding.ElementAt(bytes, at);
+            ValueEncoding.ReadType(encoded, ref at);
+            ValueEncoding.ReadPrefixed(encoded, ref at);
             if (order > 0) break;
         }
 
@@ -143,29 +120,7 @@ internal readonly struct AttributeValue(AttributeType type, ReadOnlyMemory<byte>
     /// <summary>Returns whether the value has more levels than a limit, and recurses no deeper than that.</summary>
     /// <remarks>A scalar, a set and an empty list or map have one level.</remarks>
     /// <exception cref="InvalidDataException">The stored bytes are corrupt.</exception>
-    public bool IsDeeperThan(int levels)
-    {
-        if (levels < 1) return true;
-        if (type == AttributeType.L)
-        {
-            if (levels > 1 && NumberLists.Count(bytes.Span) >= 0) return false;
-            foreach (var element in Elements)
-                if (element.IsDeeperThan(levels - 1)) return true;
-        }
-        else if (type.ElementType() is { } elementType)
-        {
-            // Otherwise sets could nest without being counted.
-            foreach (var element in Elements)
-                if (element.Type != elementType) throw ValueEncoding.Corrupt();
-        }
-        else if (type == AttributeType.M)
-        {
-            foreach (var entry in Entries)
-                if (entry.Value.IsDeeperThan(levels - 1)) return true;
-        }
-
-        return false;
-    }
+    public bool IsDeeperThan(int levels) => ValueMeasures.IsDeeperThan(type, bytes.Span, levels);
 
     public bool Equals(AttributeValue other) => type == other.Type && bytes.Span.SequenceEqual(other.Bytes.Span);
 

@@ -40,17 +40,7 @@ internal sealed class Item : IEquatable<Item>
     public IEnumerable<string> Names => Map.Entries.Select(static entry => Encoding.UTF8.GetString(entry.Name.Span));
 
     /// <summary>Gets the size in bytes that DynamoDB counts toward its limits and consumed capacity.</summary>
-    public int Size
-    {
-        get
-        {
-            if (_size >= 0) return _size;
-            var size = 0;
-            foreach (var (name, value) in Map.Entries) size += name.Length + value.Size;
-            _size = size;
-            return size;
-        }
-    }
+    public int Size => _size >= 0 ? _size : _size = ValueMeasures.SizeOfEntries(Bytes.Span, overhead: 0);
 
     /// <summary>Gets a top-level attribute, or null if the item does not have it.</summary>
     /// <remarks>Most items are asked only for their keys, which is not worth an index.</remarks>

@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Runtime.CompilerServices;
 
 namespace Dynamo.DynamoDb;
 
@@ -37,27 +38,47 @@ internal static class ValueEncoding
     public static int[] OffsetsIn(AttributeValue value)
     {
         List<int> offsets = [];
-        for (var rest = value.Bytes; !rest.IsEmpty;)
+        var encoded = value.Bytes.Span;
+        for (var at = 0; at < encoded.Length;)
         {
-            offsets.Add(value.Bytes.Length - rest.Length);
-            if (value.Type == AttributeType.M) ReadPrefixed(ref rest);
-            ReadElement(ref rest);
+            offsets.Add(at);
+            if (value.Type == AttributeType.M) ReadPrefixed(encoded, ref at);
+            ReadType(encoded, ref at);
+            ReadPrefixed(encoded, ref at);
         }
 
         return [.. offsets];
     }
 
-    public static AttributeValue ElementAt(ReadOnlyMemory<byte> encoded, int offset)
-    {
-        var rest = encoded[offset..];
-        return ReadElement(ref rest);
-    }
+    public static AttributeValue ElementAt(ReadOnlyMemory<byte> encoded, int offset) =>
+        ReadElement(encoded, encoded.Span, ref offset);
 
-    public static MapEntry EntryAt(ReadOnlyMemory<byte> encoded, int offset)
+    public static MapEntry EntryAt(ReadOnlyMemory<byte> encoded, int offset) => ReadEntry(encoded, ref offset);
+
+    /// <summary>Reads the type of the element at an offset, and advances to its bytes.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static AttributeType ReadType(ReadOnlySpan<byte> encoded, ref int at) =>
+        at < encoded.Length && (AttributeType)encoded[at++] is >= AttributeType.S and <= AttributeType.BS and var type
+            ? type
+            : throw Corrupt();
+
+    /// <summary>Reads the name or the bytes of an element at an offset, and advances past them.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static ReadOnlySpan<byte> ReadPrefixed(ReadOnlySpan<byte> encoded, scoped ref int at)
     {
-        var rest = encoded[offset..];
-        var name = ReadPrefixed(ref rest);
-        return new MapEntry(name, ReadElement(ref rest));
+        const int MaxPrefixBits = 28;
+        var length = 0;
+        for (var shift = 0; shift < MaxPrefixBits && at < encoded.Length; shift += 7)
+        {
+            var next = encoded[at++];
+            length |= (next & 0x7F) << shift;
+            if (next >= 0x80) continue;
+            if (length > encoded.Length - at) break;
+            at += length;
+            return encoded.Slice(at - length, length);
+        }
+
+        throw Corrupt();
     }
 
     public static InvalidDataException Corrupt() => new("A stored attribute value is corrupt.");
@@ -81,36 +102,24 @@ internal static class ValueEncoding
         return output[(at + bytes.Length)..];
     }
 
-    private static AttributeValue ReadElement(ref ReadOnlyMemory<byte> input)
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static AttributeValue ReadElement(ReadOnlyMemory<byte> encoded, ReadOnlySpan<byte> span, ref int at)
     {
-        if (input.Span is not [>= (byte)AttributeType.S and <= (byte)AttributeType.BS and var type, ..])
-            throw Corrupt();
-        input = input[1..];
-        return new AttributeValue((AttributeType)type, ReadPrefixed(ref input));
+        var (type, length) = (ReadType(span, ref at), ReadPrefixed(span, ref at).Length);
+        return new AttributeValue(type, encoded.Slice(at - length, length));
     }
 
-    private static ReadOnlyMemory<byte> ReadPrefixed(ref ReadOnlyMemory<byte> input)
+    private static MapEntry ReadEntry(ReadOnlyMemory<byte> encoded, ref int at)
     {
-        const int MaxPrefixBytes = 4;
-        var span = input.Span;
-        var length = 0;
-        for (var at = 0; at < Math.Min(span.Length, MaxPrefixBytes); at++)
-        {
-            length |= (span[at] & 0x7F) << (7 * at);
-            if (span[at] >= 0x80) continue;
-            if (length > span.Length - at - 1) break;
-            var bytes = input.Slice(at + 1, length);
-            input = input[(at + 1 + length)..];
-            return bytes;
-        }
-
-        throw Corrupt();
+        var span = encoded.Span;
+        var length = ReadPrefixed(span, ref at).Length;
+        return new MapEntry(encoded.Slice(at - length, length), ReadElement(encoded, span, ref at));
     }
 
     /// <summary>The elements of an encoded list or set. A <c>foreach</c> over them does not allocate.</summary>
     internal struct Elements(ReadOnlyMemory<byte> encoded) : IEnumerable<AttributeValue>, IEnumerator<AttributeValue>
     {
-        private ReadOnlyMemory<byte> _rest = encoded;
+        private int _at;
 
         public AttributeValue Current { get; private set; }
 
@@ -118,8 +127,8 @@ internal static class ValueEncoding
 
         public bool MoveNext()
         {
-            if (_rest.IsEmpty) return false;
-            Current = ReadElement(ref _rest);
+            if (_at == encoded.Length) return false;
+            Current = ReadElement(encoded, encoded.Span, ref _at);
             return true;
         }
 
@@ -139,7 +148,7 @@ internal static class ValueEncoding
     /// <summary>The entries of an encoded map. A <c>foreach</c> over them does not allocate.</summary>
     internal struct Entries(ReadOnlyMemory<byte> encoded) : IEnumerable<MapEntry>, IEnumerator<MapEntry>
     {
-        private ReadOnlyMemory<byte> _rest = encoded;
+        private int _at;
 
         public MapEntry Current { get; private set; }
 
@@ -147,9 +156,8 @@ internal static class ValueEncoding
 
         public bool MoveNext()
         {
-            if (_rest.IsEmpty) return false;
-            var name = ReadPrefixed(ref _rest);
-            Current = new MapEntry(name, ReadElement(ref _rest));
+            if (_at == encoded.Length) return false;
+            Current = ReadEntry(encoded, ref _at);
             return true;
         }
 

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using static Dynamo.DynamoDb.ValueEncoding;
 
 namespace Dynamo.DynamoDb;
 
@@ -9,53 +10,58 @@ internal static class ValueWriter
     private static readonly JsonEncodedText[] TypeNames =
         [.. Enum.GetNames<AttributeType>().Select(static name => JsonEncodedText.Encode(name))];
 
-    public static void WriteValue(Utf8JsonWriter writer, AttributeValue value)
+    public static void WriteValue(Utf8JsonWriter writer, AttributeValue value) =>
+        WriteValue(writer, value.Type, value.Bytes.Span);
+
+    public static void WriteMap(Utf8JsonWriter writer, AttributeValue map) => WriteMap(writer, map.Bytes.Span);
+
+    private static void WriteValue(Utf8JsonWriter writer, AttributeType type, ReadOnlySpan<byte> bytes)
     {
         writer.WriteStartObject();
-        writer.WritePropertyName(TypeNames[(int)value.Type - 1]);
-        WriteContents(writer, value);
+        writer.WritePropertyName(TypeNames[(int)type - 1]);
+        WriteContents(writer, type, bytes);
         writer.WriteEndObject();
     }
 
-    public static void WriteMap(Utf8JsonWriter writer, AttributeValue map)
+    private static void WriteMap(Utf8JsonWriter writer, ReadOnlySpan<byte> map)
     {
         writer.WriteStartObject();
-        foreach (var (name, value) in map.Entries)
+        for (var at = 0; at < map.Length;)
         {
-            writer.WritePropertyName(name.Span);
-            WriteValue(writer, value);
+            writer.WritePropertyName(ReadPrefixed(map, ref at));
+            WriteValue(writer, ReadType(map, ref at), ReadPrefixed(map, ref at));
         }
 
         writer.WriteEndObject();
     }
 
-    private static void WriteContents(Utf8JsonWriter writer, AttributeValue value)
+    private static void WriteContents(Utf8JsonWriter writer, AttributeType type, ReadOnlySpan<byte> bytes)
     {
-        switch (value.Type)
+        switch (type)
         {
             case AttributeType.S:
-                writer.WriteStringValue(value.Bytes.Span);
+                writer.WriteStringValue(bytes);
                 break;
             case AttributeType.N:
-                WriteNumber(writer, value.AsNumber());
+                WriteNumber(writer, bytes);
                 break;
             case AttributeType.B:
-                writer.WriteBase64StringValue(value.Bytes.Span);
+                writer.WriteBase64StringValue(bytes);
                 break;
             case AttributeType.BOOL or AttributeType.NULL:
-                writer.WriteBooleanValue(value.Bytes.Span is not [0]);
+                writer.WriteBooleanValue(bytes is not [0]);
                 break;
             case AttributeType.M:
-                WriteMap(writer, value);
+                WriteMap(writer, bytes);
                 break;
-            case AttributeType.L when NumberLists.TryWrite(writer, value.Bytes.Span):
+            case AttributeType.L when NumberLists.TryWrite(writer, bytes):
                 break;
             default:
                 writer.WriteStartArray();
-                foreach (var element in value.Elements)
+                for (var at = 0; at < bytes.Length;)
                 {
-                    if (value.Type == AttributeType.L) WriteValue(writer, element);
-                    else WriteContents(writer, element);
+                    if (type == AttributeType.L) WriteValue(writer, ReadType(bytes, ref at), ReadPrefixed(bytes, ref at));
+                    else WriteContents(writer, ReadType(bytes, ref at), ReadPrefixed(bytes, ref at));
                 }
 
                 writer.WriteEndArray();
@@ -63,9 +69,9 @@ internal static class ValueWriter
         }
     }
 
-    private static void WriteNumber(Utf8JsonWriter writer, Number number)
+    private static void WriteNumber(Utf8JsonWriter writer, ReadOnlySpan<byte> number)
     {
         Span<byte> text = stackalloc byte[Number.MaxTextLength];
-        writer.WriteStringValue(text[..number.Format(text)]);
+        writer.WriteStringValue(text[..Number.Format(number, text)]);
     }
 }

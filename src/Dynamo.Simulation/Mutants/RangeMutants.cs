@@ -22,7 +22,7 @@ internal sealed class RangeFromNewOwner : TransactionMutant
 {
     protected override ConsistentReply OnResponse(NodeId coordinator, ConsistentCall call, ConsistentReply reply) =>
         call.Operation.Kind == CallKind.Range && reply.Status == CallStatus.NotVoter
-            ? reply with { Status = CallStatus.Rows, Rows = new RangeRows([], null) }
+            ? reply with { Status = CallStatus.Rows, Rows = new RangeRows(null, [], null) }
             : reply;
 }
 
@@ -30,7 +30,7 @@ internal sealed class RangeSkipsUnsyncedRows : TransactionMutant
 {
     protected override ConsistentReply OnResponse(NodeId coordinator, ConsistentCall call, ConsistentReply reply) =>
         reply.Rows is { } page && ReportOf(coordinator, call.Key) is { Role: GroupRole.Syncing }
-            ? reply with { Rows = page with { Rows = page.Rows.RemoveAll(static row => row.Record.IsEmpty) } }
+            ? reply with { Rows = page with { Rows = page.Rows.RemoveAll(static row => row.Encoded.Count == 0) } }
             : reply;
 }
 
@@ -38,12 +38,15 @@ internal sealed class RangePastIntent : TransactionMutant
 {
     protected override ConsistentReply OnResponse(NodeId coordinator, ConsistentCall call, ConsistentReply reply) =>
         reply.Rows is { } page
-            ? reply with { Rows = page with { Rows = [.. page.Rows.Select(static row => row with { Record = row.Record.WithIntent(null) })] } }
+            ? reply with { Rows = page with { Rows = [.. page.Rows.Select(row => Unlocked(call.Key, row))] } }
             : reply;
+
+    private static RangeRow Unlocked(Key scope, RangeRow row) =>
+        RangeRow.Of(scope.WithName(row.Name), row.ToRecord().WithIntent(null));
 }
 
 internal sealed class EndAtEmptyPage : TransactionMutant
 {
     protected override ConsistentReply OnResponse(NodeId coordinator, ConsistentCall call, ConsistentReply reply) =>
-        reply.Rows is { Rows.IsEmpty: true } ? reply with { Rows = new RangeRows([], null) } : reply;
+        reply.Rows is { Rows.IsEmpty: true } ? reply with { Rows = new RangeRows(null, [], null) } : reply;
 }

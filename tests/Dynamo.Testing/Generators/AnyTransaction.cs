@@ -12,7 +12,7 @@ internal static class AnyTransaction
     [
         .. AnyPoll.Messages,
         r => new BulkVote(Any.Id(r), SortedKey(r), new Ballot(r.Below(1 << 30)),
-            new RangeRows(Any.Many(r, 3, static x => new RangeRow(SortedKey(x), Any.Record(x))), null),
+            new KeyedRecords(Any.Many(r, 3, static x => new KeyedRecord(SortedKey(x), Any.Record(x)))),
             r.Chance(0.5) ? new UInt128(r.Next(), r.Next()) : null),
         r => new EraVote(Any.Id(r), SortedKey(r), r.Below(1000), r.Chance(0.5) ? default : Era(r)),
         r => new RangeCheck(Any.Id(r), SortedKey(r), r.Below(1000), Range(r), r.Below(1000), new UInt128(r.Next(), r.Next())),
@@ -69,10 +69,11 @@ internal static class AnyTransaction
         if (r.Chance(0.3)) status = CallStatus.EraEnded;
         if (r.Chance(0.5)) return new ConsistentReply(Any.Id(r), r.Next(), status, r.Next(), LockedRecord(r));
         var partition = SortedKey(r);
-        var rows = Any.Many(r, 3, x => new RangeRow(partition.WithSortKey(Any.Bytes(x, x.Below(5))), LockedRecord(x)));
+        var rows = Any.Many(r, 3, x =>
+            new KeyedRecord(partition.WithSortKey(Any.Bytes(x, x.Below(5))), LockedRecord(x)));
         return new ConsistentReply(Any.Id(r), r.Next(), CallStatus.Rows, r.Next(), Record.Empty)
         {
-            Rows = new RangeRows(rows, MaybeBound(r)),
+            Rows = RangeRows.Of(new KeyedRecords(rows, MaybeBound(r))),
         };
     }
 

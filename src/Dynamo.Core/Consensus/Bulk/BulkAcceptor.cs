@@ -56,7 +56,7 @@ internal static class BulkAcceptor
     }
 
     /// <summary>Returns the local rows of a page's keys, or null if one cannot be read. The role may change.</summary>
-    public static RowPage? Read(ConsensusNode node, ConsensusGroup group, RangeRows page, bool withValues)
+    public static RowPage? Read(ConsensusNode node, ConsensusGroup group, KeyedRecords page, bool withValues)
     {
         var rows = new List<(Key Key, ConsistentRow Row)>(page.Rows.Length);
         Dictionary<Key, StoredRecord?> scanned = [];

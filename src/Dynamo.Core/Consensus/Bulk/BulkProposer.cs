@@ -10,7 +10,7 @@ internal sealed class BulkProposer(ConsensusNode node, ConsensusGroup group, Key
     : ConsensusTask(node)
 {
     private readonly GroupConfiguration _configuration = group.Configuration;
-    private readonly RangeRows _page = pending.Operation.Page!;
+    private readonly KeyedRecords _page = pending.Operation.Page!;
     private Ballot _ballot = new(pending.Operation.Version), _highestSeen;
     private bool _isAccept = pending.Operation.Version != 0;
     private VoteCount _votes;
@@ -99,7 +99,7 @@ internal sealed class BulkProposer(ConsensusNode node, ConsensusGroup group, Key
     }
 
     // An accept may be sent again, so its records must not depend on the time.
-    private RangeRow Proposed(RangeRow row, int index)
+    private KeyedRecord Proposed(KeyedRecord row, int index)
     {
         var (sibling, voters) = (row.Record.Siblings[0], _configuration.Voters);
         if (_replaced?.Rows[index].Row.Record is not { } old)
@@ -108,7 +108,7 @@ internal sealed class BulkProposer(ConsensusNode node, ConsensusGroup group, Key
         return row with { Record = ConsistentRow.Successor(old, sibling, voters, Node.Voter) };
     }
 
-    private void Broadcast(RangeRows page, UInt128? digest)
+    private void Broadcast(KeyedRecords page, UInt128? digest)
     {
         // A second proposer would only preempt this one.
         pending.ReportQueued(Node);

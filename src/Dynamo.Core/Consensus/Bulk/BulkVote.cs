@@ -6,12 +6,12 @@ namespace Dynamo.Core.Consensus;
 /// <param name="Ballot">The ballot.</param>
 /// <param name="Page">The keys, with their records in an accept and with empty ones in a prepare.</param>
 /// <param name="Digest">In the prepare of a swap, the <see cref="RowPage.Digest"/> that a voter must have.</param>
-internal sealed record BulkVote(RequestId Id, Key First, Ballot Ballot, RangeRows Page, UInt128? Digest) : Message
+internal sealed record BulkVote(RequestId Id, Key First, Ballot Ballot, KeyedRecords Page, UInt128? Digest) : Message
 {
     public bool IsAccept => Page.Rows is [{ Record.IsEmpty: false }, ..];
 
     internal static BulkVote Read(ref WireReader from) =>
-        new(from.Id(), from.KeyWithPosition(), from.Ballot(), RangeRows.Read(ref from), from.OptionalDigest());
+        new(from.Id(), from.KeyWithPosition(), from.Ballot(), KeyedRecords.Read(ref from), from.OptionalDigest());
 
     internal override void Write(WireWriter to)
     {

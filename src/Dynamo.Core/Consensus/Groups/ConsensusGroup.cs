@@ -188,11 +188,11 @@ internal sealed class ConsensusGroup
     /// with a value that was proposed in this epoch, and so on top of the rows of a majority that had synced the key.
     /// From then on only votes change the row, as on an active voter.
     /// </remarks>
-    public bool HasSynced(ConsistentRow row) => HasSyncedIn(State.Report, row);
+    public bool HasSynced(ConsistentRow row) => HasSyncedIn(State.Report, row.Promised);
 
     /// <inheritdoc cref="HasSynced"/>
-    public static bool HasSyncedIn(GroupReport state, ConsistentRow row) =>
-        state.Role == GroupRole.Active || row.Promised.Epoch == state.Configuration.Epoch;
+    public static bool HasSyncedIn(GroupReport state, Ballot promised) =>
+        state.Role == GroupRole.Active || promised.Epoch == state.Configuration.Epoch;
 
     /// <summary>Returns whether a node is a voter, or is named in a configuration that may still be chosen.</summary>
     public bool Needs(NodeId node) => Role != GroupRole.None

@@ -1,6 +1,3 @@
-using System.Buffers.Binary;
-using System.Security.Cryptography;
-
 namespace Dynamo.Core.Consensus;
 
 /// <summary>Consecutive rows of a group in the local store, in key order.</summary>
@@ -8,9 +5,6 @@ namespace Dynamo.Core.Consensus;
 /// <param name="IsLast">Whether no row follows. Only the last page can be empty.</param>
 internal sealed record RowPage(List<(Key Key, ConsistentRow Row)> Rows, bool IsLast)
 {
-    [ThreadStatic]
-    private static WireWriter? t_scratch;
-
     public Key? LastKey => Rows.Count > 0 ? Rows[^1].Key : null;
 
     /// <summary>Returns the approximate size of rows, in bytes.</summary>
@@ -20,25 +14,11 @@ internal sealed record RowPage(List<(Key Key, ConsistentRow Row)> Rows, bool IsL
     /// <summary>Returns whether the page would contain the row of a key that follows its start.</summary>
     public bool Covers(Key key) => IsLast || key.CompareTo(LastKey) <= 0;
 
-    /// <summary>Returns a hash of the keys, their accepted ballots and <see cref="IsLast"/>.</summary>
-    /// <remarks>
-    /// A ballot has one value, so equal digests mean equal records. Clients choose the keys, and a collision would hide
-    /// a chosen value from a new voter, so the hash is a cryptographic one.
-    /// </remarks>
+    /// <inheritdoc cref="RowDigest"/>
     public UInt128 Digest()
     {
-        var content = t_scratch ??= new WireWriter();
-        content.Clear();
-        content.Bool(IsLast);
-        foreach (var (key, row) in Rows)
-        {
-            content.Bytes(key.BucketUtf8);
-            content.Bytes(key.Name);
-            content.Ballot(row.Accepted);
-        }
-
-        Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
-        SHA256.HashData(content.Written, hash);
-        return BinaryPrimitives.ReadUInt128LittleEndian(hash);
+        var digest = new RowDigest(IsLast);
+        foreach (var (key, row) in Rows) digest.Add(key.BucketUtf8, key.Name, row.Accepted);
+        return digest.Hash();
     }
 }

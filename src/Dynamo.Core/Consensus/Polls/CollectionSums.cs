@@ -54,26 +54,26 @@ internal sealed class CollectionSums(ConsensusNode node)
             entry.Changed[key] = accepted;
         else if (entry.UsedAt + IdleLifetime >= node.Now
             && GroupRows.TryReadStored(node.Store, partition, key, mayOmitValue: true, out _) is { } old)
-            entry.Sum += HashOf(key, accepted) - HashOf(key, old.Accepted);
+            entry.Sum += HashOf(key.Name, accepted) - HashOf(key.Name, old.Accepted);
         else _entries.Remove(key.Position);
     }
 
     // A promise alone does not count, because it is no value.
-    private static UInt128 HashOf(Key key, Ballot accepted)
+    private static UInt128 HashOf(ReadOnlySpan<byte> name, Ballot accepted)
     {
         if (accepted.IsNone) return 0;
 
-        Span<byte> content = stackalloc byte[sizeof(long) + key.Name.Length];
+        Span<byte> content = stackalloc byte[sizeof(long) + name.Length];
         BinaryPrimitives.WriteInt64LittleEndian(content, accepted.Value);
-        key.Name.CopyTo(content[sizeof(long)..]);
+        name.CopyTo(content[sizeof(long)..]);
 
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
         SHA256.HashData(content, hash);
         return BinaryPrimitives.ReadUInt128LittleEndian(hash);
     }
 
-    private static UInt128 SumOf(IEnumerable<(Key Key, ConsistentRow Row)> rows) =>
-        rows.Aggregate(UInt128.Zero, static (sum, row) => sum + HashOf(row.Key, row.Row.Accepted));
+    private static UInt128 SumOf(IEnumerable<RangeRow> rows) =>
+        rows.Aggregate(UInt128.Zero, static (sum, row) => sum + HashOf(row.Name, row.Accepted));
 
     private Entry? Find(Key key)
     {
@@ -99,12 +99,13 @@ internal sealed class CollectionSums(ConsensusNode node)
     }
 
     // The scan may have seen any state of a row that has changed meanwhile. The next scan sees those beyond the page.
-    private static void Add(Entry entry, RowPage page, UInt128 sum)
+    private static void Add(Entry entry, ScannedRange page, UInt128 sum)
     {
         entry.Sum += sum;
-        if (entry.Changed.Count > 0) entry.Sum -= SumOf(page.Rows.Where(row => entry.Changed.ContainsKey(row.Key)));
+        if (entry.Changed.Count > 0)
+            entry.Sum -= SumOf(page.Rows.Where(row => entry.Changed.ContainsKey(page.KeyOf(row))));
         foreach (var (key, accepted) in entry.Changed)
-            if (page.Covers(key)) entry.Sum += HashOf(key, accepted);
+            if (page.Covers(key)) entry.Sum += HashOf(key.Name, accepted);
 
         entry.Changed.Clear();
         entry.Through = page.LastKey;

@@ -74,7 +74,7 @@ internal static class FetchPlans
                 GroupRows.ReadStored(store, group.Partition, entry.Key, mayOmitValue: true);
         });
 
-    private static FetchPlan Bulk(ConsensusGroup group, RangeRows page, bool withValues) =>
+    private static FetchPlan Bulk(ConsensusGroup group, KeyedRecords page, bool withValues) =>
         new(ReadLane.Scan, store => ReadEach(
             store, group.Id.Partition, page.Rows.Select(static row => (row.Key, (StoredRecord?)null)),
             withValues ? RangeReadRequest.PageBytes : null));
@@ -83,7 +83,10 @@ internal static class FetchPlans
         Rows(ReadLane.Scan, group.Partition, [.. tombstones.Select(static row => row.Key)], withValues: false);
 
     private static FetchPlan FirstRow(PartitionId partition, Key scope) => new(ReadLane.Scan, store =>
-        ReadEach(store, partition, RangeScan.FirstKeys(store, partition, scope), valueBytes: null));
+    {
+        foreach (var key in RangeScan.FirstKeys(store, partition, scope))
+            GroupRows.ReadStored(store, partition, key, mayOmitValue: true);
+    });
 
     private static FetchPlan? Occupancy(OccupancyGet get, ConsensusNode node, GroupTable groups)
     {

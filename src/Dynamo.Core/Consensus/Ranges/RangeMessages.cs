@@ -86,30 +86,36 @@ internal enum RangeCheckResult
 }
 
 /// <summary>A voter's result for <see cref="OperationKind.Range"/>: every key that may have a value.</summary>
-/// <param name="Rows">The rows, in the range's direction.</param>
-/// <param name="ContinueAfter">The last sort key or name that the rows cover, or null if they cover the whole range.</param>
-internal sealed record RangeRows(ImmutableArray<RangeRow> Rows, ReadOnlyMemory<byte>? ContinueAfter)
+/// <param name="Scope">A key of the rows' bucket, or null if there are no rows.</param>
+/// <param name="Rows">The rows, in the range's direction. The coordinator must read those with an empty record.</param>
+/// <param name="ContinueAfter">The last sort key or name that the rows cover, or null for the whole range.</param>
+internal sealed record RangeRows(Key? Scope, ImmutableArray<RangeRow> Rows, ReadOnlyMemory<byte>? ContinueAfter)
 {
+    public static RangeRows Of(KeyedRecords page) => new(
+        page.Rows.FirstOrDefault().Key,
+        ImmutableArray.CreateRange(page.Rows, static row => RangeRow.Of(row.Key, row.Record)), page.ContinueAfter);
+
     public static RangeRows Read(ref WireReader from)
     {
-        var rows = ImmutableArray.CreateBuilder<RangeRow>();
-        for (var left = from.Count(WireFields.MaxListed); left > 0 && !from.Failed; left--)
-            rows.Add(new(from.NextItemKey(rows.Count == 0 ? null : rows[^1].Key), RecordCodec.ReadRecord(ref from)));
-        return new(rows.DrainToImmutable(), from.OptionalBound());
+        var page = KeyedRecords.Read(ref from);
+        if (!from.Failed && page.Rows.Any(row => row.Key.Bucket != page.Rows[0].Key.Bucket))
+            from.Fail("The items of a range are in several buckets.");
+        return Of(from.Failed ? new KeyedRecords([]) : page);
     }
 
     public void Write(WireWriter to)
     {
         to.Count(Rows.Length);
-        for (var i = 0; i < Rows.Length; i++)
+        Key? previous = null;
+        foreach (var row in Rows)
         {
-            to.NextItemKey(Rows[i].Key, i == 0 ? null : Rows[i - 1].Key);
-            RecordCodec.Write(to, Rows[i].Record);
+            var key = Scope!.WithName(row.Name);
+            to.NextItemKey(key, previous);
+            if (row.Encoded.Count == 0) RecordCodec.Write(to, Record.Empty);
+            else to.Raw(row.Encoded);
+            previous = key;
         }
 
         to.OptionalBound(ContinueAfter);
     }
 }
-
-/// <summary>A key and its chosen record. The record is empty if the coordinator must read the key.</summary>
-internal readonly record struct RangeRow(Key Key, Record Record);

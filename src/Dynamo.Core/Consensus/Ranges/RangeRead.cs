@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 
 namespace Dynamo.Core.Consensus;
 
@@ -27,7 +28,7 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
 
     // The former voters whose responses are awaited, or null if they have not been queried.
     private List<NodeId>? _retired;
-    private RowPage _page = null!;
+    private ScannedRange _page = null!;
     private RangeCheck _check = null!;
     private VoteCount _votes;
     private (NodeId Voter, Instant At) _latestQuery;
@@ -65,14 +66,14 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
             MayBeShort = check.Count <= node.Pages.InlineRows,
         }.Start(Respond);
 
-        void Respond(RowPage? page, UInt128 digest)
+        void Respond(ScannedRange? page, UInt128 digest)
         {
             var reply = page is null || HasQuarantinedKey(node, page)
                 ? new RangeCheckReply(check.Id, RangeCheckResult.Abstained, [])
                 : digest == check.Digest ? new RangeCheckReply(check.Id, RangeCheckResult.Same, [])
                 : new RangeCheckReply(
                     check.Id, page.IsLast ? RangeCheckResult.Different : RangeCheckResult.Truncated,
-                    [.. page.Rows.Select(static row => new RowEntry(row.Key, row.Row.Accepted, false, Record.Empty))]);
+                    [.. page.Rows.Select(row => new RowEntry(page.KeyOf(row), row.Accepted, false, Record.Empty))]);
             if (page is not null) reply = reply with { Coverage = group!.Coverage() };
 
             // A scan sees queued accepts, which are no votes yet.
@@ -127,7 +128,7 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
         else if (!QueryNextVoter() && !QueryRetired()) WakeAt(pending.Deadline);
     }
 
-    private void OnScanned(RowPage? page, UInt128 digest)
+    private void OnScanned(ScannedRange? page, UInt128 digest)
     {
         if (page is null || HasQuarantinedKey(Node, page))
         {
@@ -139,16 +140,16 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
         Invariant.Holds(_ownIndex >= 0, "Only a voter reads a range.");
         Invariant.Holds(
             !_wasKnownEmpty || !Node.Occupancy.IsKnownEmpty(group, scope.Bucket)
-                || !page.Rows.Exists(static row => row.Row.HasContent),
+                || !page.Rows.Exists(static row => HasContent(row)),
             "A voter has no value in a partition that it reports as empty.");
         _page = page;
         _wasQueued = Node.HasPendingWrites;
 
         // Without an unresponsive voter, the rows of earlier epochs are left to the coordinator's single reads.
-        _wantsEveryVoter = IsEraUnanimous || (page.Rows.Exists(row => NeedsEveryVoter(row.Row))
+        _wantsEveryVoter = IsEraUnanimous || (!_isEpochSettled && page.Rows.Exists(row => NeedsEveryVoter(row.Accepted))
             && !_configuration.Voters.Any(voter => Node.IsSuspect(voter.Node)));
         var range = pending.Operation.Range!;
-        if (!page.IsLast) range = range.Through(scope.PlaceOf(page.LastKey!));
+        if (!page.IsLast) range = range.Through(scope.PlaceOf(page.Rows[^1].Name));
         _check = new RangeCheck(NewRequest(), scope, _configuration.Epoch, range, page.Rows.Count, digest);
 
         _votes = new VoteCount(_configuration);
@@ -158,11 +159,13 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
         Continue();
     }
 
-    private static bool HasQuarantinedKey(ConsensusNode node, RowPage page) =>
-        page.Rows.Exists(row => node.Quarantine.Contains(row.Key));
+    private static bool HasQuarantinedKey(ConsensusNode node, ScannedRange page) =>
+        node.Quarantine.HasKeys && page.Rows.Exists(row => node.Quarantine.Contains(page.KeyOf(row)));
 
-    private bool NeedsEveryVoter(ConsistentRow row) =>
-        !_isEpochSettled && !row.Accepted.IsNone && row.Accepted.Epoch != _configuration.Epoch;
+    private static bool HasContent(in RangeRow row) => row.Shape.Kind is not (RecordKind.Empty or RecordKind.Tombstone);
+
+    private bool NeedsEveryVoter(Ballot accepted) =>
+        !_isEpochSettled && !accepted.IsNone && accepted.Epoch != _configuration.Epoch;
 
     private void Continue()
     {
@@ -232,33 +235,40 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
             .ConvertAll(static reply => reply.Rows.ToDictionary(static row => row.Key, static row => row.Accepted));
         var candidates = lists.Count == 0 ? _page.Rows : WithMissingKeys(lists, direction);
         var rows = ImmutableArray.CreateBuilder<RangeRow>(candidates.Count);
-        var areOldRowsFinal = AreOldRowsFinal;
-        foreach (var (key, row) in candidates)
+        var (areOldRowsFinal, era, now) = (AreOldRowsFinal, pending.Operation.Era, Node.Now);
+        var (responding, majority, view) = (1 + _replies.Count, _configuration.Majority, Node.View);
+        var isCut = last is not null && lists.Count > 0;
+        foreach (ref readonly var row in CollectionsMarshal.AsSpan(candidates))
         {
-            if (last is not null && direction * key.CompareTo(last) > 0) break;
-            var agreeing = 1 + _replies.Count;
-            foreach (var list in lists)
-                if (list.GetValueOrDefault(key) != row.Accepted) agreeing--;
-            var needed = NeedsEveryVoter(row) ? _configuration.Voters.Length : _configuration.Majority;
+            if (isCut && direction * last!.Name.SequenceCompareTo(row.Name) < 0) break;
+            var agreeing = lists.Count == 0 ? responding : responding - CountDissent(lists, row);
+            var needed = NeedsEveryVoter(row.Accepted) ? _configuration.Voters.Length : majority;
 
             // Unless the reader is active, a single source may be the only node with a chosen value.
-            if (row.Accepted.IsNone && !_isActive) needed = 1 + _replies.Count;
+            if (row.Accepted.IsNone && !_isActive) needed = responding;
             var isChosen = agreeing >= needed && row.Accepted != RangeScan.Unsynced;
-            if (row.Accepted < pending.Operation.Era) isChosen &= areOldRowsFinal && agreeing == 1 + _replies.Count;
-            if (!isChosen || !row.IsReadableAt(Node.Now, Node.View)) rows.Add(new RangeRow(key, Record.Empty));
-            else if (row.HasContent) rows.Add(new RangeRow(key, row.Record));
+            if (row.Accepted < era) isChosen &= areOldRowsFinal && agreeing == responding;
+            var isReadable = ConsistentRow.IsReadable(row.Accepted, row.Shape.ExpiresAt, now, view);
+            if (!isChosen || !isReadable) rows.Add(row.WithoutRecord());
+            else if (HasContent(row)) rows.Add(row);
         }
 
         return last is null
-            ? new RangeRows(rows.DrainToImmutable(), null)
-            : new RangeRows(rows.DrainToImmutable(), scope.PlaceOf(last).ToArray());
+            ? new RangeRows(scope, rows.DrainToImmutable(), null)
+            : new RangeRows(scope, rows.DrainToImmutable(), scope.PlaceOf(last.Name).ToArray());
     }
 
-    private List<(Key Key, ConsistentRow Row)> WithMissingKeys(List<Dictionary<Key, Ballot>> lists, int direction)
+    private int CountDissent(List<Dictionary<Key, Ballot>> lists, RangeRow row)
     {
-        var all = _page.Rows.Concat(lists.SelectMany(static list => list.Keys, static (_, key) => (Key: key, Row: ConsistentRow.None)))
-            .DistinctBy(static row => row.Key).ToList();
-        all.Sort((x, y) => direction * x.Key.CompareTo(y.Key));
+        var key = _page.KeyOf(row);
+        return lists.Count(list => list.GetValueOrDefault(key) != row.Accepted);
+    }
+
+    private List<RangeRow> WithMissingKeys(List<Dictionary<Key, Ballot>> lists, int direction)
+    {
+        var missing = lists.SelectMany(static list => list.Keys).Except(_page.Rows.Select(_page.KeyOf));
+        List<RangeRow> all = [.. _page.Rows, .. missing.Select(static key => RangeRow.Of(key, Record.Empty))];
+        all.Sort((x, y) => direction * x.Name.AsSpan().SequenceCompareTo(y.Name));
         return all;
     }
 }

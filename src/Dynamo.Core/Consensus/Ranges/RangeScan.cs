@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Dynamo.Core.Replication;
 
 namespace Dynamo.Core.Consensus;
@@ -17,7 +18,7 @@ internal sealed class RangeScan(ConsensusNode node, ConsensusGroup group, Key sc
     public static readonly Ballot Unsynced = Ballot.Of(epoch: 0, round: 0, voter: 1);
 
     private readonly GroupReport _role = group.State.Report;
-    private readonly List<(Key Key, ConsistentRow Row)> _rows = [];
+    private readonly List<RangeRow> _rows = [];
     private long _bytes;
     private bool _isLast, _hasFailed;
     private Key? _unreadable;
@@ -30,24 +31,29 @@ internal sealed class RangeScan(ConsensusNode node, ConsensusGroup group, Key sc
     public bool MayBeShort { get; init; }
 
     /// <summary>The hash of a page, which is computed on the thread that has read it.</summary>
-    public Func<RowPage, UInt128> Hash { get; init; } = static page => page.Digest();
+    public Func<ScannedRange, UInt128> Hash { get; init; } = static page => page.Digest();
 
     private bool IsDone => _hasFailed || _isLast || _rows.Count == limit || _bytes >= RangeReadRequest.PageBytes;
 
-    /// <summary>Returns the keys that a scan of a whole scope for one row reads.</summary>
-    public static IEnumerable<(Key Key, StoredRecord? Stored)> FirstKeys(
-        INodeStore store, PartitionId partition, Key scope) =>
-        Ascending(store, partition, Bounds.Of(scope, SortRange.All), limit: 2, RowScans.BallotsOnly).Take(1);
+    /// <summary>Returns the key that a scan of a whole scope for one row reads singly, if there is one.</summary>
+    public static IEnumerable<Key> FirstKeys(INodeStore store, PartitionId partition, Key scope)
+    {
+        List<RangeRow> rows = [];
+        Ascending(
+            store, partition, Bounds.Of(scope, SortRange.All), rows,
+            () => new RowPacker(rows, limit: 1, recordBytes: null, static (_, accepted) => accepted));
+        return rows.Select(row => scope.WithName(row.Name));
+    }
 
     /// <summary>Reads the page in this step. Returns null if the store fails or is damaged.</summary>
-    public RowPage? ReadNow()
+    public ScannedRange? ReadNow()
     {
         Advance(limit);
         return Check();
     }
 
     /// <summary>Reads the page, and continues with it and its hash, or with null if that fails.</summary>
-    public void Start(Action<RowPage?, UInt128> then)
+    public void Start(Action<ScannedRange?, UInt128> then)
     {
         var hash = UInt128.Zero;
         if (MayBeShort && node.Pages.InlineRows is > 0 and var rows && !Read(rows)) End();
@@ -57,40 +63,36 @@ internal sealed class RangeScan(ConsensusNode node, ConsensusGroup group, Key sc
         bool Read(int most)
         {
             Advance(most);
-            if (IsDone) hash = Hash(new RowPage(_rows, _isLast));
+            if (IsDone && !_hasFailed) hash = Hash(new ScannedRange(scope, _rows, _isLast));
             return !IsDone;
         }
 
         void End() => then(Check(), hash);
     }
 
-    private RowPage? Check()
+    private ScannedRange? Check()
     {
         if (_error is not null) group.Rows.OnStoreFailed(_error);
         else group.Rows.CheckScanned();
         if (_unreadable is not null && ReferenceEquals(_role, group.State.Report))
             _ = group.Rows.Read(_unreadable, out _, mayOmitValue: !WithValues);
-        return _hasFailed || !ReferenceEquals(_role, group.State.Report) ? null : new RowPage(_rows, _isLast);
+        return _hasFailed || !ReferenceEquals(_role, group.State.Report) ? null : new(scope, _rows, _isLast);
     }
 
     // This may run on any thread.
     private void Advance(int most)
     {
-        var bounds = Bounds.Of(scope, _rows.Count == 0 ? range : range.After(scope.PlaceOf(_rows[^1].Key)));
-        var count = Math.Min(most, limit - _rows.Count);
-        var valueBytes = WithValues ? RangeReadRequest.PageBytes - (int)_bytes : RowScans.BallotsOnly;
+        var bounds = Bounds.Of(scope, _rows.Count == 0 ? range : range.After(scope.PlaceOf(_rows[^1].Name)));
+        var (first, count) = (_rows.Count, Math.Min(most, limit - _rows.Count));
         try
         {
-            // One more row tells whether the page is the last.
-            var scanned = range.IsDescending
-                ? Descending(node.Store, group.Id.Partition, bounds, count + 1, valueBytes)
-                : Ascending(node.Store, group.Id.Partition, bounds, count + 1, valueBytes);
             _hasFailed = range.IsDescending && bounds.Before is null;
-            _rows.EnsureCapacity(_rows.Count + scanned.Count);
-
-            var used = 0;
-            while (used < Math.Min(count, scanned.Count) && !IsDone) Add(scanned[used++], bounds);
-            _isLast = used == scanned.Count;
+            var isAll = range.IsDescending ? Descending(bounds, count + 1) : Pack(bounds, count);
+            var end = first;
+            for (; end < _rows.Count && end - first < count && _bytes < RangeReadRequest.PageBytes && !_hasFailed; end++)
+                Count(ref CollectionsMarshal.AsSpan(_rows)[end], bounds);
+            _isLast = isAll && end == _rows.Count;
+            _rows.RemoveRange(end, _rows.Count - end);
         }
         catch (StoreFailedException fault)
         {
@@ -99,68 +101,79 @@ internal sealed class RangeScan(ConsensusNode node, ConsensusGroup group, Key sc
         }
     }
 
-    private void Add((Key Key, StoredRecord? Stored) scanned, Bounds bounds)
+    private void Count(ref RangeRow row, Bounds bounds)
     {
-        var (key, stored) = scanned;
-        var read = stored is null
-            ? GroupRows.TryReadStored(node.Store, group.Id.Partition, key, mayOmitValue: !WithValues, out _)
-            : ConsistentRow.Of(stored);
-        if (read is null) _unreadable = key;
-
-        // Only a corrupt row can be out of bounds, and its true key may be within them.
-        if (read is not { } row || (stored is null && !bounds.Contains(key)))
+        if (row.Shape.Kind == RecordKind.Unknown)
         {
-            _hasFailed = true;
-            return;
+            var key = scope.WithName(row.Name);
+            var read = GroupRows.TryReadStored(node.Store, group.Id.Partition, key, mayOmitValue: !WithValues, out _);
+            if (read is null) _unreadable = key;
+
+            // Only a corrupt row can be out of bounds, and its true key may be within them.
+            if (read is not var (promised, accepted, record) || !bounds.Contains(key.Name)) _hasFailed = true;
+            else row = RangeRow.Of(key, WithValues ? record : Record.Empty, AcceptedOf(promised, accepted));
         }
 
-        _rows.Add((key, ConsensusGroup.HasSyncedIn(_role, row) ? row : row with { Accepted = Unsynced }));
-
-        // This also parses a cached record, which the state machine would otherwise have to do.
-        _bytes += key.Name.Length + (WithValues ? Math.Max(row.Record.EstimatedSize, row.Record.BodyBytes) : 0);
+        _bytes += row.Name.Count + row.Encoded.Count;
     }
 
-    // A scan's lower bound is exclusive, and the exact one has 4 KiB. A short one rarely lets another key in.
-    private static List<(Key Key, StoredRecord? Stored)> Ascending(
-        INodeStore store, PartitionId partition, Bounds bounds, int limit, int? valueBytes)
-    {
-        var near = bounds.First.Predecessor(bounds.First.Name.Length + 4);
-        var rows = store.ScanBetween(partition, new RowBounds(near, bounds.Before), limit, valueBytes);
-        foreach (var (key, _) in rows)
+    private Ballot AcceptedOf(Ballot promised, Ballot accepted) =>
+        ConsensusGroup.HasSyncedIn(_role, promised) ? accepted : Unsynced;
+
+    private bool Pack(Bounds bounds, int count) => Ascending(node.Store, group.Id.Partition, bounds, _rows, () =>
+        new RowPacker(_rows, count, WithValues ? RangeReadRequest.PageBytes - _bytes : null, AcceptedOf)
         {
-            if (key.CompareTo(bounds.First) < 0 && key.CompareTo(near) > 0)
-                return store.ScanBetween(partition, new(bounds.First.Predecessor(), bounds.Before), limit, valueBytes);
+            ListsAllKeys = range.IsDescending,
+        });
+
+    // A scan's lower bound is exclusive, and the exact one has 4 KiB. A short one rarely lets another key in.
+    private static bool Ascending(
+        INodeStore store, PartitionId partition, Bounds bounds, List<RangeRow> rows, Func<RowPacker> newPacker)
+    {
+        var (first, near) = (rows.Count, bounds.First.Predecessor(bounds.First.Name.Length + 4));
+        var isAll = store.Pack(partition, new RowBounds(near, bounds.Before), newPacker());
+        foreach (ref readonly var row in CollectionsMarshal.AsSpan(rows)[first..])
+        {
+            if (bounds.First.Name.SequenceCompareTo(row.Name) <= 0 || near.Name.SequenceCompareTo(row.Name) >= 0)
+                continue;
+            rows.RemoveRange(first, rows.Count - first);
+            return store.Pack(partition, new RowBounds(bounds.First.Predecessor(), bounds.Before), newPacker());
         }
 
-        return rows;
+        return isAll;
     }
 
     // A descending scan may skip corrupt rows, which a voter must notice. It therefore only finds the page's lowest key.
-    private static List<(Key Key, StoredRecord? Stored)> Descending(
-        INodeStore store, PartitionId partition, Bounds bounds, int limit, int? valueBytes)
+    private bool Descending(Bounds bounds, int count)
     {
-        if (bounds.Before is not { } before) return [];
-        var found = 0;
+        if (bounds.Before is not { } before) return true;
+        var (first, found) = (_rows.Count, 0);
         while (true)
         {
-            for (var wanted = found + limit; found < wanted;)
+            for (var wanted = found + count; found < wanted;)
             {
-                var keys = store.ScanKeysDescending(partition, before, wanted - found);
-                var inRange = keys.TakeWhile(row => bounds.Contains(row.Key)).Count();
-                if (inRange == 0 || inRange < keys.Count) return Reversed(bounds);
+                var keys = node.Store.ScanKeysDescending(group.Id.Partition, before, wanted - found);
+                var inRange = keys.TakeWhile(row => bounds.Contains(row.Key.Name)).Count();
+                if (inRange == 0 || inRange < keys.Count)
+                {
+                    Reversed(bounds);
+                    return true;
+                }
+
                 found += inRange;
                 before = keys[^1].Key;
             }
 
             // Rows may have been removed meanwhile, and a short page would mark the end of the range.
-            if (Reversed(bounds with { First = before }) is var rows && rows.Count >= limit) return rows;
+            if (Reversed(bounds with { First = before }) >= count) return false;
         }
 
-        List<(Key Key, StoredRecord? Stored)> Reversed(Bounds covered)
+        int Reversed(Bounds covered)
         {
-            var rows = Ascending(store, partition, covered, int.MaxValue, valueBytes);
-            rows.Reverse();
-            return rows;
+            _rows.RemoveRange(first, _rows.Count - first);
+            Pack(covered, int.MaxValue);
+            _rows.Reverse(first, _rows.Count - first);
+            return _rows.Count - first;
         }
     }
 
@@ -170,7 +183,7 @@ internal sealed class RangeScan(ConsensusNode node, ConsensusGroup group, Key sc
         public static Bounds Of(Key scope, SortRange range) =>
             new(scope.LowerBound(range.From.Span), scope.UpperBound(range.To));
 
-        public bool Contains(Key key) => key.Name.SequenceCompareTo(First.Name) >= 0
-            && (Before is null || key.Name.SequenceCompareTo(Before.Name) < 0);
+        public bool Contains(ReadOnlySpan<byte> name) =>
+            name.SequenceCompareTo(First.Name) >= 0 && (Before is null || name.SequenceCompareTo(Before.Name) < 0);
     }
 }

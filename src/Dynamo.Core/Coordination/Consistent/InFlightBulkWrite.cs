@@ -53,7 +53,7 @@ internal sealed class InFlightBulkWrite(CoordinatingNode node, RequestOrigin ori
 
     private void Send(long ballot, Func<Value?, Record> recordOf, Action<Record> then)
     {
-        var page = new RangeRows([.. request.Rows.Select(row => new RangeRow(row.Key, recordOf(row.Value)))], null);
+        var page = new KeyedRecords([.. request.Rows.Select(row => new KeyedRecord(row.Key, recordOf(row.Value)))]);
         Call(First, new ConsistentOperation(OperationKind.Bulk, Version: ballot) { Page = page }, result =>
         {
             if (result.Failure is not null) Result = result.Failure;

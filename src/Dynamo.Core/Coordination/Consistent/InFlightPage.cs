@@ -11,23 +11,26 @@ internal abstract class InFlightPage(
     // These bound the work for a range of tombstones, and the rounds that one request has in flight.
     private const int MaxRepeatedScans = 7, MinRepeatedRows = 256, MaxParallelReads = 32;
 
-    private const int FirstCapacity = 16;
-
+    private readonly ImmutableArray<KeyedValue>.Builder _items = ImmutableArray.CreateBuilder<KeyedValue>(0);
+    private readonly List<ReadOnlyMemory<byte>> _payloads = [];
     private int _repeatedScans;
 
     public override bool IsReadOnly => true;
 
-    protected ImmutableArray<KeyedValue>.Builder Items { get; } =
-        ImmutableArray.CreateBuilder<KeyedValue>(Math.Clamp(limit, 0, FirstCapacity));
+    /// <summary>The form in which the items are returned.</summary>
+    protected abstract ItemForm Form { get; }
 
-    /// <inheritdoc cref="RangeReadRequest.OmitsContexts"/>
-    protected abstract bool OmitsContexts { get; }
+    /// <summary>The number of items in the page.</summary>
+    protected int Count { get; private set; }
 
-    /// <summary>The approximate size of <see cref="Items"/> in bytes.</summary>
+    /// <summary>The approximate size of the items in bytes.</summary>
     protected long ItemBytes { get; private set; }
 
+    /// <inheritdoc cref="RangePage.Payloads"/>
+    protected List<ReadOnlyMemory<byte>>? Payloads => Form == ItemForm.Payload ? _payloads : null;
+
     /// <summary>The number of items that the page still has room for.</summary>
-    protected int Room => ItemBytes >= RangeReadRequest.PageBytes ? 0 : limit - Items.Count;
+    protected int Room => ItemBytes >= RangeReadRequest.PageBytes ? 0 : limit - Count;
 
     /// <summary>Whether to end the page at the next opportunity, because its time might not suffice.</summary>
     protected virtual bool IsLate => false;
@@ -35,11 +38,14 @@ internal abstract class InFlightPage(
     /// <summary>Returns the era that a conclusive scan begins in a key's partition, or none for other reads.</summary>
     protected virtual Ballot EraOf(Key key) => default;
 
+    /// <inheritdoc cref="RangePage.Items"/>
+    protected ImmutableArray<KeyedValue> TakeItems() => _items.DrainToImmutable();
+
     /// <summary>Requests the first rows of a range, as many as the page has room for.</summary>
     protected void Scan(Key scope, SortRange range, Action<CallResult> then)
     {
         // The margin usually saves another scan.
-        var bySize = Items.Count == 0 ? Room : (RangeReadRequest.PageBytes - ItemBytes) * Items.Count / ItemBytes;
+        var bySize = Count == 0 ? Room : (RangeReadRequest.PageBytes - ItemBytes) * Count / ItemBytes;
         Scan(scope, range, (int)Math.Min(Room, bySize + (bySize / 8) + 2), then);
     }
 
@@ -57,9 +63,9 @@ internal abstract class InFlightPage(
         }
 
         CheckOrder(scope, range, page);
-        Add([.. page.Rows], next: 0, firstUnread: 0, used =>
+        Add(scope, page.Rows, next: 0, firstUnread: 0, used =>
         {
-            if (used < page.Rows.Length) then(scope.PlaceOf(page.Rows[used - 1].Key).ToArray());
+            if (used < page.Rows.Length) then(scope.PlaceOf(page.Rows[used - 1].Name).ToArray());
             else if (page.ContinueAfter is not { } last || Room == 0 || IsLate || _repeatedScans == MaxRepeatedScans)
                 then(page.ContinueAfter);
             else ScanAgain(scope, range.After(last.Span), then);
@@ -70,19 +76,21 @@ internal abstract class InFlightPage(
     private static void CheckOrder(Key scope, SortRange range, RangeRows page)
     {
         var direction = range.IsDescending ? -1 : 1;
-        for (var i = 0; i < page.Rows.Length; i++)
+        var rows = page.Rows.AsSpan();
+        for (var i = 1; i < rows.Length; i++)
         {
-            var place = scope.PlaceOf(page.Rows[i].Key);
             Invariant.Holds(
-                i == 0 || direction * scope.PlaceOf(page.Rows[i - 1].Key).SequenceCompareTo(place) < 0,
+                direction * rows[i - 1].Name.AsSpan().SequenceCompareTo(rows[i].Name) < 0,
                 "The rows of a page are in order.");
-            Invariant.Holds(
-                page.ContinueAfter is not { } last || direction * place.SequenceCompareTo(last.Span) <= 0,
-                "A page has no row beyond the place after which it continues.");
         }
+
+        Invariant.Holds(
+            rows.IsEmpty || page.ContinueAfter is not { } last
+                || direction * scope.PlaceOf(rows[^1].Name).SequenceCompareTo(last.Span) <= 0,
+            "A page has no row beyond the place after which it continues.");
     }
 
-    private static bool IsDoubtful(RangeRow row) => row.Record is { IsEmpty: true } or { Intent: not null };
+    private static bool IsDoubtful(in RangeRow row) => row.Shape.Kind is RecordKind.Empty or RecordKind.Locked;
 
     private void Scan(Key scope, SortRange range, int rows, Action<CallResult> then)
     {
@@ -103,50 +111,61 @@ internal abstract class InFlightPage(
     }
 
     // Reports the number of rows used, which is at least one if there are any, because the page had room.
-    private void Add(RangeRow[] rows, int next, int firstUnread, Action<int> then)
+    private void Add(Key scope, ImmutableArray<RangeRow> rows, int next, int firstUnread, Action<int> then)
     {
+        if (Form == ItemForm.Payload) _payloads.EnsureCapacity(Count + Math.Min(Room, rows.Length - next));
         for (; next < rows.Length && Room > 0; next++)
         {
-            if (next >= firstUnread && IsDoubtful(rows[next]))
+            ref readonly var row = ref rows.ItemRef(next);
+            if (next >= firstUnread && IsDoubtful(row))
             {
                 if (next > 0 && IsLate) break;
-                ReadDoubtful(rows, next, then);
+                ReadDoubtful(scope, rows, next, then);
                 return;
             }
 
-            var (key, record) = rows[next];
-            if (Node.OutcomeOf(key, record, omitContext: OmitsContexts) is not Found found) continue;
-            Items.Add(new KeyedValue(key, found));
-            ItemBytes += key.Name.Length + record.EstimatedSize;
+            Invariant.Holds(row.Shape.Kind != RecordKind.Unknown, "A page has only the records of consistent keys.");
+            if (row.Shape.Kind != RecordKind.Value) continue;
+            if (Form == ItemForm.Payload) _payloads.Add(row.Payload());
+            else _items.Add(ItemOf(scope.WithName(row.Name), row.ToRecord()));
+            Count++;
+            ItemBytes += row.Name.Count + row.Encoded.Count;
         }
 
         then(next);
     }
 
-    private void ReadDoubtful(RangeRow[] rows, int first, Action<int> then)
+    private KeyedValue ItemOf(Key key, Record record) =>
+        new(key, (Found)Node.OutcomeOf(key, record, omitContext: Form == ItemForm.WithoutContext));
+
+    private void ReadDoubtful(Key scope, ImmutableArray<RangeRow> scanned, int first, Action<int> then)
     {
-        var (doubtful, end) = (new List<int>(), first);
-        for (; end < rows.Length && doubtful.Count < MaxParallelReads && end - first < Room; end++)
+        var (rows, doubtful, end) = (scanned.ToBuilder(), new List<int>(), first);
+        for (; end < rows.Count && doubtful.Count < MaxParallelReads && end - first < Room; end++)
             if (IsDoubtful(rows[end])) doubtful.Add(end);
 
-        ParallelSteps.Run(doubtful.Count, (i, done) => Read(rows[doubtful[i]], result =>
+        ParallelSteps.Run(doubtful.Count, (i, done) =>
         {
-            rows[doubtful[i]] = rows[doubtful[i]] with { Record = result.Record };
-            done(result.Failure);
-        }), failure =>
+            var key = scope.WithName(rows[doubtful[i]].Name);
+            Read(key, rows[doubtful[i]].ToRecord(), result =>
+            {
+                rows[doubtful[i]] = RangeRow.Of(key, result.Record.VersionsOnly());
+                done(result.Failure);
+            });
+        }, failure =>
         {
             if (failure is not null) Result = failure;
-            else Add(rows, first, firstUnread: end, then);
+            else Add(scope, rows.DrainToImmutable(), first, firstUnread: end, then);
         });
     }
 
-    private void Read(RangeRow row, Action<CallResult> then)
+    private void Read(Key key, Record scanned, Action<CallResult> then)
     {
         // Only a round ends a write that a minority has accepted.
-        var era = EraOf(row.Key);
+        var era = EraOf(key);
         var read = era.IsNone ? ConsistentOperation.Read : ConsistentOperation.ReadVersion;
-        if (row.Record.IsEmpty) Call(row.Key, read, result => Conclude(row.Key, era, result, then));
-        else Conclude(row.Key, era, new CallResult(CallStatus.Done, row.Record), then);
+        if (scanned.IsEmpty) Call(key, read, result => Conclude(key, era, result, then));
+        else Conclude(key, era, new CallResult(CallStatus.Done, scanned), then);
     }
 
     // A transaction that has locked the key before the era must not commit behind the scan.

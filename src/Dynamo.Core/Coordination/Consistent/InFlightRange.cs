@@ -6,8 +6,8 @@ internal sealed class InFlightRange(CoordinatingNode node, RequestOrigin origin,
 {
     public override Key Key => request.Partition;
 
-    protected override bool OmitsContexts => request.OmitsContexts;
+    protected override ItemForm Form => request.Form;
 
     protected override void Begin() => Scan(Key, request.Range, scanned =>
-        Fill(Key, request.Range, scanned, last => Result = new RangePage(Items.DrainToImmutable(), last)));
+        Fill(Key, request.Range, scanned, last => Result = new RangePage(TakeItems(), last) { Payloads = Payloads }));
 }

@@ -48,7 +48,7 @@ internal sealed class InFlightScan(CoordinatingNode node, RequestOrigin origin, 
 
     public override bool AbortsUncaptured => request.AbortsUncaptured;
 
-    protected override bool OmitsContexts => request.OmitsContexts;
+    protected override ItemForm Form => request.Form;
 
     // While a voter is down, each row of a conclusive scan may take a round.
     protected override bool IsLate => _eras is not null && Now > Origin.At + ((RequestDeadline - Origin.At) / 3);
@@ -161,8 +161,8 @@ internal sealed class InFlightScan(CoordinatingNode node, RequestOrigin origin, 
     {
         var most = Math.Clamp(_completed * BatchGrowth, _poll == PollState.Ended ? BatchAfterPoll : 1, MaxBatch);
         most = Math.Min(most, FairShare());
-        if (Items.Count == 0) return most;
-        var byCount = (long)_completed * Room / Items.Count;
+        if (Count == 0) return most;
+        var byCount = (long)_completed * Room / Count;
         var bySize = _completed * (RangeReadRequest.PageBytes - ItemBytes) / ItemBytes;
         return (int)Math.Clamp(Math.Min(byCount, bySize) * 7 / 8, 1, most);
     }
@@ -184,5 +184,5 @@ internal sealed class InFlightScan(CoordinatingNode node, RequestOrigin origin, 
         ? SortRange.All.After(request.From.After.Span)
         : SortRange.All;
 
-    private void End(ScanCursor? next) => Result = new ScanPage(Items.DrainToImmutable(), next) { Eras = _eras };
+    private void End(ScanCursor? next) => Result = new ScanPage(TakeItems(), next) { Eras = _eras, Payloads = Payloads };
 }

@@ -54,7 +54,7 @@ internal sealed class SpillReader(InFlightCalls request, Key item, CapturedChang
             return;
         }
 
-        var (key, record) = page.Rows[index];
+        var (key, record) = (_scope.WithName(page.Rows[index].Name), page.Rows[index].ToRecord());
         if (record.IsEmpty) request.CallWithOwnTimeout(key, ConsistentOperation.Read, OnRead);
         else OnRead(new CallResult(CallStatus.Done, record));
 

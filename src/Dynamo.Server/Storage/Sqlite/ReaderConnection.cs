@@ -13,7 +13,7 @@ internal sealed class ReaderConnection(string path, SqliteOptions options, Large
     private LargeBodies? _bodies;
     private Statement? _record, _size, _scan, _descendingScan, _nextPartition, _lease, _hint, _scanHints, _cell;
 
-    private LargeBodies Bodies => _bodies ??= new LargeBodies(this);
+    public LargeBodies Bodies => _bodies ??= new LargeBodies(this);
 
     // Only reads of single records use the cache. Scans would evict its contents, and must detect damage.
     private LargeBodies CachedBodies => field ??= new LargeBodies(this, cache);
@@ -88,6 +88,14 @@ internal sealed class ReaderConnection(string path, SqliteOptions options, Large
         Record(partition, key, longerThan: 0, longest: 0, out _).Stored is not { } stored
             || Index.HasAll(partition, key, IndexRows.TermsOf(RecordCodec.ToBytes(stored.Record)));
 
+    /// <summary>Starts a walk over the rows of a range. It must be disposed before another one starts.</summary>
+    public RecordCursor Cursor(PartitionId partition, KeyRange range, CorruptKeys? corruptKeys)
+    {
+        BindAfter(AscendingScan.Bind(1, partition.Index), range.After);
+        if (range.BucketUtf8 is { } only) AscendingScan.Bind(2, only);
+        return new RecordCursor(AscendingScan, partition, range, corruptKeys);
+    }
+
     /// <summary>Returns records in key order, skipping corrupt ones.</summary>
     /// <param name="partition">Their partition.</param>
     /// <param name="after">The exclusive lower bound; null for no bound.</param>
@@ -106,15 +114,9 @@ internal sealed class ReaderConnection(string path, SqliteOptions options, Large
     public IEnumerable<(Key Key, StoredRecord? Item)> RecordsIn(
         PartitionId partition, KeyRange range, CorruptKeys corruptKeys, long? valueBytes, RowCache rowCache)
     {
-        var needsOnlyBallots = valueBytes == RowScans.BallotsOnly;
         foreach (var (key, row, isIntact) in ScanRecords(partition, range, corruptKeys))
         {
             if (isIntact && range.EndsBefore(key)) yield break;
-            if (isIntact && needsOnlyBallots)
-            {
-                yield return (key, new StoredRecord(ConsistentRow.Placeholder, row.Unsigned(4), row.Unsigned(5)));
-                continue;
-            }
             var readsLarge = valueBytes is not null && row.NumberOrNull(7) is not null;
             StoredRecord? stored = null;
             if (isIntact && !(readsLarge && valueBytes <= 0))
@@ -254,37 +256,12 @@ internal sealed class ReaderConnection(string path, SqliteOptions options, Large
         throw new SqliteFailure(SQLitePCL.raw.SQLITE_CORRUPT, $"the metadata entry '{name}' fails its checksum");
     }
 
-    // The query has no upper bound, and the scan ends at the first intact row beyond the range: SQLite would stop at a
-    // row whose corrupt key merely looks as if it were beyond, and the rest of the range would be missing.
     private IEnumerable<(Key Key, Statement Row, bool IsIntact)> ScanRecords(
         PartitionId partition, KeyRange range, CorruptKeys? corruptKeys)
     {
-        var rows = AscendingScan;
-        BindAfter(rows.Bind(1, partition.Index), range.After);
-        if (range.BucketUtf8 is { } only) rows.Bind(2, only);
-        using var reset = rows.ResetOnExit();
-        Key? previous = null;
-        while (rows.Step())
-        {
-            var at = new PartitionId(unchecked((int)rows.Number(8)));
-            var isIntact = Rows.IsIntact(rows, 2, at, rows.Bytes(0), rows.Bytes(1), out _, out _);
-            if (!isIntact && corruptKeys?.TryAdd(rows, partition) == true) continue;
-            var order = at != partition ? at.CompareTo(partition)
-                : range.BucketUtf8 is { } bucket ? rows.Bytes(0).SequenceCompareTo(bucket)
-                : 0;
-            if (order > 0 && isIntact) yield break;
-            // A corrupt key can also mislead the initial seek, which then starts too early.
-            if (order != 0 || !TryReadKey(rows, out var key)) continue;
-            if (range.After is { } after && key.CompareTo(after) <= 0) continue;
-            if (previous is not null && key.CompareTo(previous) <= 0)
-            {
-                if (!isIntact) continue;
-                throw new SqliteFailure(SQLitePCL.raw.SQLITE_CORRUPT, "its records are out of order");
-            }
-
-            if (isIntact) previous = key;
-            yield return (key, rows, isIntact);
-        }
+        using var rows = Cursor(partition, range, corruptKeys);
+        while (rows.MoveNext())
+            if (rows.ReadKey() is { } key) yield return (key, rows.Row, rows.IsIntact);
     }
 
     private static Statement BindAfter(Statement rows, Key? after) => after is null

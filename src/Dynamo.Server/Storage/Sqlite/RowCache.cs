@@ -70,6 +70,9 @@ internal sealed class RowCache
     /// <summary>Implements <see cref="IRowCache.TryCopy"/>. A miss is counted by the read after it.</summary>
     public (ulong, ulong)? CopyTo(RecordRow id, WireWriter to) => ShardOf(id, out var hash).CopyTo(hash, id, to);
 
+    /// <summary>Adds a row of a sorted bucket to a page, and returns false if it is not cached.</summary>
+    public bool TryPack(RowName row, RowPacker to) => ShardOf(SpreadOf(row), out var hash).TryPack(hash, row, to);
+
     /// <summary>Returns the summary of a row, or null if it is not cached.</summary>
     public RowSummary? Peek(RecordRow id) => ShardOf(id, out var hash).Peek(hash, id);
 
@@ -92,9 +95,16 @@ internal sealed class RowCache
         Large.Clear();
     }
 
-    private Shard ShardOf(RecordRow id, out uint hash)
+    // A scan has no keys, and the position of each would cost an MD5 hash.
+    private ulong SpreadOf(RowName row) =>
+        VersionsHash.Mix(StableHash.Of(row.Name, QuickHash.Of(row.Bucket, _multiplier))) ^ (ulong)row.Partition.Index;
+
+    private Shard ShardOf(RecordRow id, out uint hash) =>
+        ShardOf(id.Key.IsSorted ? SpreadOf(id) : id.Key.Spread ^ (ulong)id.Partition.Index, out hash);
+
+    private Shard ShardOf(ulong spread, out uint hash)
     {
-        var mixed = (id.Key.Spread ^ (ulong)id.Partition.Index) * _multiplier;
+        var mixed = spread * _multiplier;
         hash = (uint)(mixed >> 32);
         return _shards[(mixed >> 16) & (ulong)(_shards.Length - 1)];
     }
@@ -119,7 +129,7 @@ internal sealed class RowCache
             }
         }
 
-        public PackedRow? Read(uint hash, RecordRow id, bool mayOmitValue)
+        public PackedRow? Read(uint hash, RowName id, bool mayOmitValue)
         {
             lock (_lock)
             {
@@ -140,7 +150,7 @@ internal sealed class RowCache
             }
         }
 
-        public (ulong, ulong)? CopyTo(uint hash, RecordRow id, WireWriter to)
+        public (ulong, ulong)? CopyTo(uint hash, RowName id, WireWriter to)
         {
             lock (_lock)
             {
@@ -150,7 +160,22 @@ internal sealed class RowCache
             }
         }
 
-        public RowSummary? Peek(uint hash, RecordRow id)
+        public bool TryPack(uint hash, RowName id, RowPacker to)
+        {
+            lock (_lock)
+            {
+                if (Use(hash, id) is not { } row)
+                {
+                    _misses++;
+                    return false;
+                }
+
+                to.Add(id.Name, row.Generation, row.Floor, row.Body);
+                return true;
+            }
+        }
+
+        public RowSummary? Peek(uint hash, RowName id)
         {
             lock (_lock)
             {
@@ -161,7 +186,7 @@ internal sealed class RowCache
             }
         }
 
-        public void Set(uint hash, RecordRow id, PackedRow? row)
+        public void Set(uint hash, RowName id, PackedRow? row)
         {
             lock (_lock)
             {
@@ -173,7 +198,7 @@ internal sealed class RowCache
         }
 
         // A cached row is at least as new as the database, so it is never replaced here.
-        public void AddRead(uint hash, RecordRow id, PackedRow row, long commits)
+        public void AddRead(uint hash, RowName id, PackedRow row, long commits)
         {
             lock (_lock)
             {
@@ -193,7 +218,7 @@ internal sealed class RowCache
         }
 
         // Counts a hit, and borrows the row from the young slab, which is valid only under the lock.
-        private PackedRow? Use(uint hash, RecordRow id)
+        private PackedRow? Use(uint hash, RowName id)
         {
             var offset = _young.Find(hash, id);
             if (offset < 0 && _old.Find(hash, id) is >= 0 and var oldOffset)
@@ -213,9 +238,9 @@ internal sealed class RowCache
         }
 
         // The caller has ensured that the old slab has no row with this key.
-        private void Put(uint hash, RecordRow id, PackedRow row)
+        private void Put(uint hash, RowName id, PackedRow row)
         {
-            if (_young.TryPut(hash, id, row) || !_young.HasRoomFor(id.Key, row)) return;
+            if (_young.TryPut(hash, id, row) || !_young.HasRoomFor(id, row)) return;
             (_young, _old) = (_old, _young);
             _young.Clear();
             _young.TryPut(hash, id, row);

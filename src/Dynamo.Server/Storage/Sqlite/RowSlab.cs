@@ -39,10 +39,10 @@ internal sealed class RowSlab(int capacity)
     public long LiveBytes { get; private set; }
 
     /// <summary>Returns whether a row would fit into an empty slab.</summary>
-    public bool HasRoomFor(Key key, PackedRow row) => SizeOf(key, row) <= Math.Min(capacity, PageBytes);
+    public bool HasRoomFor(RowName key, PackedRow row) => SizeOf(key, row) <= Math.Min(capacity, PageBytes);
 
     /// <summary>Returns the offset of a row, valid until the next change, or -1 if it is absent.</summary>
-    public int Find(uint hash, RecordRow id)
+    public int Find(uint hash, RowName id)
     {
         if (_buckets.Length == 0) return -1;
         for (var next = _buckets[Bucket(hash)]; next > 0; next = HeaderAt(next - 1).Next)
@@ -69,7 +69,7 @@ internal sealed class RowSlab(int capacity)
     }
 
     /// <summary>Attempts to add or replace a row. If there is no space, any previous row is removed.</summary>
-    public bool TryPut(uint hash, RecordRow id, PackedRow row)
+    public bool TryPut(uint hash, RowName id, PackedRow row)
     {
         var offset = Find(hash, id);
         if (offset >= 0 && row.Body.Length <= HeaderAt(offset).Capacity)
@@ -84,7 +84,7 @@ internal sealed class RowSlab(int capacity)
     }
 
     /// <summary>Removes a row if present. Its space is reclaimed only by <see cref="Clear"/>.</summary>
-    public void Remove(uint hash, RecordRow id)
+    public void Remove(uint hash, RowName id)
     {
         if (_buckets.Length == 0) return;
         for (ref var next = ref _buckets[Bucket(hash)]; next > 0; next = ref HeaderAt(next - 1).Next)
@@ -103,12 +103,12 @@ internal sealed class RowSlab(int capacity)
         (_end, LiveBytes) = (0, 0);
     }
 
-    private static int SizeOf(Key key, PackedRow row) =>
-        (HeaderBytes + key.BucketUtf8.Length + key.Name.Length + row.Body.Length + Alignment - 1) / Alignment * Alignment;
+    private static int SizeOf(RowName key, PackedRow row) =>
+        (HeaderBytes + key.Bucket.Length + key.Name.Length + row.Body.Length + Alignment - 1) / Alignment * Alignment;
 
-    private bool TryAppend(uint hash, RecordRow id, PackedRow row)
+    private bool TryAppend(uint hash, RowName id, PackedRow row)
     {
-        var (size, key) = (SizeOf(id.Key, row), id.Key);
+        var size = SizeOf(id, row);
         if (Allocate(size) is not { } offset) return false;
         if (_buckets.Length == 0) _buckets = new int[(int)BitOperations.RoundUpToPowerOf2((uint)(capacity / BytesPerBucket) + 1)];
         _end = offset + size;
@@ -117,14 +117,14 @@ internal sealed class RowSlab(int capacity)
         {
             Hash = hash,
             Partition = id.Partition.Index,
-            BucketBytes = (byte)key.BucketUtf8.Length,
-            NameBytes = (ushort)key.Name.Length,
+            BucketBytes = (byte)id.Bucket.Length,
+            NameBytes = (ushort)id.Name.Length,
             Next = _buckets[Bucket(hash)],
         };
         _buckets[Bucket(hash)] = offset + 1;
         var name = BytesAt(offset + HeaderBytes, header.BucketBytes + header.NameBytes);
-        key.BucketUtf8.CopyTo(name);
-        key.Name.CopyTo(name[header.BucketBytes..]);
+        id.Bucket.CopyTo(name);
+        id.Name.CopyTo(name[header.BucketBytes..]);
         var body = BodyOffset(offset);
         header.Capacity = _end - body;
         LiveBytes += body - offset + row.Body.Length;
@@ -139,12 +139,12 @@ internal sealed class RowSlab(int capacity)
         row.Body.CopyTo(BytesAt(BodyOffset(offset), row.Body.Length));
     }
 
-    private bool Matches(int offset, uint hash, RecordRow id)
+    private bool Matches(int offset, uint hash, RowName id)
     {
         ref readonly var header = ref HeaderAt(offset);
         if (header.Hash != hash || header.Partition != id.Partition.Index) return false;
         var key = BytesAt(offset + HeaderBytes, header.BucketBytes + header.NameBytes);
-        return key[..header.BucketBytes].SequenceEqual(id.Key.BucketUtf8) && key[header.BucketBytes..].SequenceEqual(id.Key.Name);
+        return key[..header.BucketBytes].SequenceEqual(id.Bucket) && key[header.BucketBytes..].SequenceEqual(id.Name);
     }
 
     private uint Bucket(uint hash) => hash & (uint)(_buckets.Length - 1);
@@ -177,6 +177,18 @@ internal sealed class RowSlab(int capacity)
         public ushort NameBytes;
         public byte BucketBytes, Kind;
     }
+}
+
+/// <summary>The identity of a <see cref="RecordRow"/> as bytes.</summary>
+internal readonly ref struct RowName(PartitionId partition, ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> name)
+{
+    public PartitionId Partition { get; } = partition;
+
+    public ReadOnlySpan<byte> Bucket { get; } = bucket;
+
+    public ReadOnlySpan<byte> Name { get; } = name;
+
+    public static implicit operator RowName(RecordRow row) => new(row.Partition, row.Key.BucketUtf8, row.Key.Name);
 }
 
 /// <summary>The facts about a row that the writer needs in order to replace it.</summary>

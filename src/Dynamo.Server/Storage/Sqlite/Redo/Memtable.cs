@@ -1,5 +1,4 @@
 using System.Text;
-using Dynamo.Core.Replication;
 
 namespace Dynamo.Storage;
 
@@ -87,10 +86,10 @@ internal sealed class Memtable
     public List<(Key Key, StoredRecord? Stored)> UnreadRows(PartitionId partition, KeyRange range, long limit) =>
         Keys(partition, range, limit, static StoredRecord? (_, _) => null);
 
-    /// <summary>Returns the first rows of a range for <see cref="RowScans.BallotsOnly"/>.</summary>
-    public List<(Key Key, StoredRecord? Stored)> Ballots(PartitionId partition, KeyRange range, long limit) => Keys(
-        partition, range, limit,
-        static StoredRecord? (_, row) => new StoredRecord(ConsistentRow.Placeholder, row.Generation, row.Floor));
+    /// <summary>Returns the first keys of a range, with the two numbers of their <see cref="StoredRecord"/>.</summary>
+    public List<(Key Key, (ulong Generation, ulong Floor) Numbers)> Numbers(
+        PartitionId partition, KeyRange range, long limit) =>
+        Keys(partition, range, limit, static (_, row) => (row.Generation, row.Floor));
 
     /// <summary>Returns the keys that precede a key in its bucket, in descending order.</summary>
     public List<(Key Key, bool IsDeleted)> KeysBefore(PartitionId partition, Key before, long limit) =>
