@@ -18,6 +18,7 @@ internal sealed class ListPlan
     private readonly string? _bucket;
     private readonly ConsistentType? _consistentType;
     private ListVoters? _voters;
+    private Func<NodeId, bool>? _isComplete;
 
     /// <summary>Creates a plan for a bucket's keys, or for the buckets of a type (null for the default type).</summary>
     public ListPlan(ClusterView view, string? bucket)
@@ -118,8 +119,13 @@ internal sealed class ListPlan
         if (_voters is not null) return VotersOf(partition, _voters, out rejection);
 
         rejection = null;
-        var chosen = new List<NodeId>();
         var list = _view.Ring.PreferenceList(partition, _quorums[^1].N);
+
+        // Every page of an index query plans all partitions, and few of them have a problem.
+        if (_quorums is [(_, > 0 and var needed)] && needed <= list.Length && list[..needed] is var first
+            && first.All(_isComplete ??= owner => IsAvailable(owner) && !MayBeIncomplete(owner))) return first.Sort();
+
+        var chosen = new List<NodeId>();
         // Lowest N first: its owners are a prefix of the owners for every higher N.
         foreach (var (n, r) in _quorums)
         {

@@ -16,8 +16,8 @@ internal static class KeyIndex
     {
         var range = page.Range;
 
-        // A short page takes no key at all from most partitions, so only a second batch has the minimum size.
-        var batchSize = 1 + (2 * page.Limit / Math.Max(1, page.Partitions.Length));
+        // A short page takes at most one key from most partitions, and the merge must then see the next one.
+        var batchSize = 2 + (2 * page.Limit / Math.Max(1, page.Partitions.Length));
         var heads = new PriorityQueue<IEnumerator<IndexRow>, IndexPlace>(Comparer<IndexPlace>.Create(range.Compare));
         foreach (var partition in page.Partitions)
         {

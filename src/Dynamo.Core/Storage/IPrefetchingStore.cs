@@ -12,8 +12,8 @@ internal interface IPrefetchingStore
     /// <summary>Runs reads on a lane, and then calls <paramref name="done"/> there, even if they fail.</summary>
     void Prefetch(FetchPlan plan, Action<IPrefetchedReads> done);
 
-    /// <summary>Runs work on a lane. It must not throw.</summary>
-    void Run(ReadLane lane, Action work);
+    /// <summary>Runs work on a lane, and soon afterwards another action. Neither may throw.</summary>
+    void Run(ReadLane lane, Action work, Action then);
 }
 
 /// <summary>The results of a prefetch.</summary>

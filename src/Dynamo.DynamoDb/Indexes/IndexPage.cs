@@ -23,6 +23,9 @@ internal sealed class IndexPage(
     private long _projectedBytes, _passedBytes, _readBytes;
     private int _candidates, _outdated;
     private bool _mayMissMoves;
+
+    // Whether an item has been in the queue. Otherwise the items are in the order of their candidates.
+    private bool _hasWaited;
     private UInt128? _sum;
 
     /// <summary>A key with the partition key of all items, or null.</summary>
@@ -52,14 +55,14 @@ internal sealed class IndexPage(
         // A slow page would time out on every attempt if it were read twice.
         if (followsMoves && _mayMissMoves && !call.IsLate)
         {
-            foreach (var row in _passed) _ahead.Enqueue(row, row.Place);
+            _passed.ForEach(Enqueue);
             _passed.Clear();
             _projectedBytes = _passedBytes = _outdated = 0;
             StoppedAt = null;
             isLast = await Walk(_candidates + ParallelReads).ConfigureAwait(false);
         }
 
-        _passed.Sort((x, y) => range.Compare(x.Place, y.Place));
+        if (_hasWaited) _passed.Sort((x, y) => range.Compare(x.Place, y.Place));
         return (_passed.ConvertAll(static row => row.Item), isLast);
     }
 
@@ -89,7 +92,7 @@ internal sealed class IndexPage(
             wanted = Math.Max(budget.Remaining - _passed.Count, Math.Max(ParallelReads, _candidates - _passed.Count));
         }
 
-        Pass(through: null);
+        PassThrough(null);
         return true;
     }
 
@@ -98,16 +101,16 @@ internal sealed class IndexPage(
         for (var i = 0; i < found.Places.Length; i++)
         {
             var (place, name) = (found.Places[i], NameOf(found.Places[i]));
-            if (!_rows.ContainsKey(name))
+            var isOutdated = false;
+            if (found.ValueAt(i) is not { } value || StoredItem.Decode(value) is not { } item || !TryAdd(place, item))
             {
-                if (found.ValueAt(i) is { } value && StoredItem.Decode(value) is { } item) Add(place, item);
-                else await ReadMissing(found, i).ConfigureAwait(false);
+                if (!_rows.ContainsKey(name)) await ReadMissing(found, i).ConfigureAwait(false);
+                isOutdated = _rows[name]?.Place.Equals(place) != true;
             }
 
             _candidates++;
-            var isOutdated = _rows[name]?.Place.Equals(place) != true;
             if (isOutdated) Entries?.OnOutdated(place);
-            Pass(place);
+            PassThrough(place);
             if (_passed.Count > 0 && budget.IsFullWith(_passed.Count, _projectedBytes, _passedBytes)) return true;
             if (isOutdated && TryStopAt(place)) return true;
         }
@@ -139,30 +142,54 @@ internal sealed class IndexPage(
         foreach (var (name, item) in names.Zip(await Task.WhenAll(reads).ConfigureAwait(false)))
         {
             if (item is not null && IndexTerms.TermOf(index, item) is { } term && range.Contains(new(term, name.Name)))
-                Add(name with { Term = term }, item);
-            else _rows.Add(name, null);
+            {
+                var row = RowOf(name with { Term = term }, item);
+                _rows.Add(name, row);
+                _readBytes += row.Size;
+                Enqueue(row);
+            }
+            else
+            {
+                _rows.Add(name, null);
+            }
         }
     }
 
-    private void Add(IndexPlace place, Item item)
+    // Adds the item of the latest candidate, unless it has been read before.
+    private bool TryAdd(IndexPlace place, Item item)
+    {
+        var row = RowOf(place, item);
+        if (!_rows.TryAdd(NameOf(place), row)) return false;
+        _readBytes += row.Size;
+        Pass(row);
+        return true;
+    }
+
+    private Row RowOf(IndexPlace place, Item item)
     {
         var projected = budget.Project(item);
-        _readBytes += item.Size;
-        var kept = _readBytes <= MaxWholeBytes || budget.FetchesFromTable ? item : projected;
-        var row = new Row(place, kept, item.Size, projected.Size);
-        _rows.Add(NameOf(place), row);
+        var kept = _readBytes + item.Size <= MaxWholeBytes || budget.FetchesFromTable ? item : projected;
+        return new Row(place, kept, item.Size, projected.Size);
+    }
+
+    private void Enqueue(Row row)
+    {
+        _hasWaited = true;
         _ahead.Enqueue(row, row.Place);
     }
 
     // An item beyond the latest candidate must wait, because unread items may precede it.
-    private void Pass(IndexPlace? through)
+    private void PassThrough(IndexPlace? through)
     {
-        while (_ahead.TryPeek(out var row, out var place) && (through is not { } end || range.Compare(place, end) <= 0))
-        {
-            _passed.Add(_ahead.Dequeue());
-            _projectedBytes += row.ProjectedSize;
-            _passedBytes += row.Size;
-        }
+        while (_ahead.TryPeek(out _, out var place) && (through is not { } end || range.Compare(place, end) <= 0))
+            Pass(_ahead.Dequeue());
+    }
+
+    private void Pass(Row row)
+    {
+        _passed.Add(row);
+        _projectedBytes += row.ProjectedSize;
+        _passedBytes += row.Size;
     }
 
     private sealed record Row(IndexPlace Place, Item Item, int Size, int ProjectedSize);

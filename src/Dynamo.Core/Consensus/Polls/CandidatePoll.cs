@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 
 namespace Dynamo.Core.Consensus;
 
@@ -96,56 +97,64 @@ internal sealed class CandidatePoll(ConsensusNode node, ConsistentType type, Fin
 
     private Matches Merge(IndexPlace? through)
     {
-        var (places, values) = (ImmutableArray.CreateBuilder<IndexPlace>(), ImmutableArray.CreateBuilder<Value?>());
-        var cursors = new int[Replies.Count];
-        var copies = new List<(TermRow Row, VoterState State)>(Replies.Count);
-        while (places.Count < find.Request.Limit && Next(cursors) is { } place)
+        var lists = Replies.Select(static reply => reply.Rows).ToArray();
+        var capacity = Math.Min(find.Request.Limit, lists.Max(static rows => (int?)rows.Length) ?? 0);
+        var places = ImmutableArray.CreateBuilder<IndexPlace>(capacity);
+        var values = ImmutableArray.CreateBuilder<Value?>(capacity);
+        var cursors = new int[lists.Length];
+        Span<int> leading = new int[lists.Length];
+        var copies = new List<Vote>(lists.Length);
+        int count;
+        while ((count = FindLeading(lists, cursors, leading)) > 0 && places.Count < find.Request.Limit)
         {
+            var place = lists[leading[0]].ItemRef(cursors[leading[0]]).Place;
             if (through is { } end && _range.Compare(place, end) > 0) break;
             copies.Clear();
-            for (var i = 0; i < cursors.Length; i++)
+            foreach (var i in leading[..count])
             {
-                if (cursors[i] == Replies[i].Rows.Length || !Replies[i].Rows[cursors[i]].Place.Equals(place)) continue;
-                var row = Replies[i].Rows[cursors[i]++];
-                if (Partitions.Contains(row.Partition))
-                    copies.Add((row, Replies[i].States[row.Partition.Index - Partitions.First]));
+                ref readonly var row = ref lists[i].ItemRef(cursors[i]++);
+                if (row.Accepted.IsNone || !Partitions.Contains(row.Partition)) continue;
+                copies.Add(new(row.Accepted, row.Record, Replies[i].States[row.Partition.Index - Partitions.First]));
             }
 
             places.Add(place);
-            values.Add(ChosenValue(copies));
+            values.Add(ChosenValue(CollectionsMarshal.AsSpan(copies)));
         }
 
-        return new Matches(places.DrainToImmutable(), Last: through is null && Next(cursors) is null)
+        return new Matches(places.DrainToImmutable(), Last: through is null && count == 0)
         {
             Values = values.DrainToImmutable(),
         };
     }
 
-    private IndexPlace? Next(int[] cursors)
+    // Finds the lists whose next row has the first place, and returns their number.
+    private int FindLeading(ImmutableArray<TermRow>[] lists, int[] cursors, Span<int> leading)
     {
-        IndexPlace? first = null;
-        for (var i = 0; i < cursors.Length; i++)
+        var count = 0;
+        for (var i = 0; i < lists.Length; i++)
         {
-            if (cursors[i] == Replies[i].Rows.Length) continue;
-            var place = Replies[i].Rows[cursors[i]].Place;
-            if (first is not { } other || _range.Compare(place, other) < 0) first = place;
+            if (cursors[i] == lists[i].Length) continue;
+            var order = count == 0 ? 0
+                : _range.Compare(lists[i].ItemRef(cursors[i]).Place, lists[leading[0]].ItemRef(cursors[leading[0]]).Place);
+            if (order < 0) count = 0;
+            if (order <= 0) leading[count++] = i;
         }
 
-        return first;
+        return count;
     }
 
     // Returns what a QuorumRead would return without a round, unless the key is locked.
-    private Value? ChosenValue(List<(TermRow Row, VoterState State)> copies)
+    private Value? ChosenValue(ReadOnlySpan<Vote> copies)
     {
-        foreach (var ((_, _, accepted, record), state) in copies)
+        foreach (var (accepted, record, state) in copies)
         {
-            if (record.IsEmpty || record.Intent is not null || accepted.IsNone) continue;
+            if (record.IsEmpty || record.Intent is not null) continue;
             var (agreeing, isSettled) = (0, false);
-            foreach (var (row, voter) in copies)
+            foreach (ref readonly var copy in copies)
             {
-                if (row.Accepted != accepted || voter.Epoch != state.Epoch || !voter.IsActive) continue;
+                if (copy.Accepted != accepted || copy.State.Epoch != state.Epoch || !copy.State.IsActive) continue;
                 agreeing++;
-                isSettled |= voter.IsSettled;
+                isSettled |= copy.State.IsSettled;
             }
 
             var needed = accepted.Epoch == state.Epoch || isSettled ? state.Majority : state.Voters;
@@ -156,4 +165,7 @@ internal sealed class CandidatePoll(ConsensusNode node, ConsistentType type, Fin
 
         return null;
     }
+
+    // A voter's row of a candidate.
+    private readonly record struct Vote(Ballot Accepted, Record Record, VoterState State);
 }

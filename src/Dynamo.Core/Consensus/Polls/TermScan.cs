@@ -16,6 +16,7 @@ internal sealed class TermScan(ConsensusNode node, ArraySegment<ConsensusGroup?>
     private const int MaxSkipped = 2048;
 
     private readonly int _limit = Math.Clamp(get.Limit, 1, FindRequest.MaxCandidates);
+    private readonly byte[] _bucket = TypedBucket.Utf8(get.Range.Bucket);
     private readonly Part[] _parts = new Part[groups.Count];
     private readonly List<TermRow> _rows = [];
     private List<IndexRow>? _terms;
@@ -121,7 +122,7 @@ internal sealed class TermScan(ConsensusNode node, ArraySegment<ConsensusGroup?>
     private TermRow? WithVote(TermRow listed, Duty duty)
     {
         var (place, partition, _, _) = listed;
-        if (!Key.TryIn(get.Range.Bucket, place.Name.Span, out var key)) return null;
+        if (!Key.TryRead(_bucket, place.Name.Span, out var key)) return null;
 
         var sends = duty == Duty.Records && _valueBytes < MaxValueBytes;
         if (GroupRows.TryReadStored(node.Store, partition, key, !sends, out var isQueued) is not { } row)
@@ -209,7 +210,7 @@ internal sealed class TermScan(ConsensusNode node, ArraySegment<ConsensusGroup?>
     }
 
     private TermRow Unquarantined(TermRow row) =>
-        Key.TryIn(get.Range.Bucket, row.Place.Name.Span, out var key) && node.Quarantine.Contains(key)
+        Key.TryRead(_bucket, row.Place.Name.Span, out var key) && node.Quarantine.Contains(key)
             ? row with { Accepted = default, Record = Record.Empty }
             : row;
 

@@ -59,15 +59,14 @@ internal sealed class Prefetcher(IPrefetchingStore store, Action<Message> post)
         try
         {
             for (var hasMore = true; hasMore;) hasMore = advance();
-            post(end);
         }
 #pragma warning disable CA1031 // The step rethrows it.
         catch (Exception error)
 #pragma warning restore CA1031
         {
-            post(end with { Run = ExceptionDispatchInfo.Capture(error).Throw });
+            end = end with { Run = ExceptionDispatchInfo.Capture(error).Throw };
         }
-    });
+    }, () => post(end));
 
     // Each step needs an input of its own, because a step cannot read its own writes.
     private void OnRowRead(PartitionId partition, Key key, IPrefetchedReads reads)

@@ -140,9 +140,9 @@ internal sealed class IndexTable(Connection connection)
         using var reset = rows.ResetOnExit();
         while (rows.Step())
         {
-            var place = new IndexPlace(rows.Bytes(0).ToArray(), rows.Bytes(1).ToArray());
-            var row = new IndexRow(place, new PartitionId(unchecked((int)rows.Number(2))), 0, long.MaxValue);
-            if (Key.TryRead(bucket, place.Name.Span, out var key)) yield return (key, row);
+            if (!Key.TryRead(bucket, rows.Bytes(1), out var key)) continue;
+            var place = new IndexPlace(rows.Bytes(0).ToArray(), key.NameArray);
+            yield return (key, new IndexRow(place, new PartitionId(unchecked((int)rows.Number(2))), 0, long.MaxValue));
         }
     }
 

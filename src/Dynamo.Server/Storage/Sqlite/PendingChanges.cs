@@ -18,7 +18,7 @@ internal sealed class PendingChanges<TRow>
     public bool IsEmpty => Volatile.Read(ref _count) == 0;
 
     /// <summary>The newest pending change of a row; null when all is settled.</summary>
-    public Pending? Newest(TRow row) => _newest.GetValueOrDefault(row);
+    public Pending? Newest(TRow row) => IsEmpty ? null : _newest.GetValueOrDefault(row);
 
     /// <summary>Returns all rows with pending changes. The result is not a snapshot.</summary>
     public IEnumerable<KeyValuePair<TRow, Pending>> All() => _newest;

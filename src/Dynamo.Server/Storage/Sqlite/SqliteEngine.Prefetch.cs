@@ -35,7 +35,7 @@ public sealed partial class SqliteEngine : IPrefetchingStore
         done(reads);
     });
 
-    void IPrefetchingStore.Run(ReadLane lane, Action work) => ThreadsOf(lane).Run(work);
+    void IPrefetchingStore.Run(ReadLane lane, Action work, Action then) => ThreadsOf(lane).Run(work, then);
 
     internal ReadThreads ThreadsOf(ReadLane lane) => _lanes[(int)lane];
 

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Dynamo.Platform;
 
 namespace Dynamo.Storage;
@@ -6,12 +7,12 @@ namespace Dynamo.Storage;
 /// <remarks>The .NET thread pool adds threads too slowly for blocking work, and serves the network too.</remarks>
 internal sealed class ReadThreads(int maxThreads, bool waitsForDisk = true)
 {
-    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(10), MaxHold = TimeSpan.FromMilliseconds(2);
 
     [ThreadStatic]
     private static bool t_isCurrent;
 
-    private readonly Queue<Action> _queue = new();
+    private readonly Queue<Job> _queue = new();
 
     // The last thread to fall asleep is woken first, so that those which are not needed end.
     private readonly List<Wakeup> _sleeping = [];
@@ -20,13 +21,17 @@ internal sealed class ReadThreads(int maxThreads, bool waitsForDisk = true)
     /// <summary>Whether the calling thread belongs to a pool that waits for the disk.</summary>
     public static bool IsCurrent => t_isCurrent;
 
-    /// <summary>Queues work, which must not throw.</summary>
-    public void Run(Action work)
+    /// <summary>Queues work and an action that follows it. Neither may throw.</summary>
+    /// <remarks>
+    /// A thread that does not wait for the disk goes on with queued work for a moment, and then runs those actions
+    /// together. The messages for the partitions of a scan then share frames, which cost more than reading the rows.
+    /// </remarks>
+    public void Run(Action work, Action? then = null)
     {
         Wakeup? woken = null;
         lock (_queue)
         {
-            _queue.Enqueue(work);
+            _queue.Enqueue(new Job(work, then));
             if (_sleeping.Count > 0)
             {
                 woken = _sleeping[^1];
@@ -47,16 +52,34 @@ internal sealed class ReadThreads(int maxThreads, bool waitsForDisk = true)
     {
         t_isCurrent = waitsForDisk;
         using var wakeup = new Wakeup();
-        while (Take(wakeup) is { } work) work();
+        List<Action> held = [];
+        while (Take(wakeup) is { } first)
+        {
+            var began = Stopwatch.GetTimestamp();
+            for (var job = first; job is not null; job = TakeIfEarly(began))
+            {
+                job.Work();
+                if (job.Then is not null) held.Add(job.Then);
+            }
+
+            held.ForEach(static then => then());
+            held.Clear();
+        }
     }
 
-    private Action? Take(Wakeup wakeup)
+    private Job? TakeIfEarly(long began)
+    {
+        if (waitsForDisk || Stopwatch.GetElapsedTime(began) >= MaxHold) return null;
+        lock (_queue) return _queue.TryDequeue(out var job) ? job : null;
+    }
+
+    private Job? Take(Wakeup wakeup)
     {
         while (true)
         {
             lock (_queue)
             {
-                if (_queue.TryDequeue(out var work)) return work;
+                if (_queue.TryDequeue(out var job)) return job;
                 _sleeping.Add(wakeup);
             }
 
@@ -72,4 +95,6 @@ internal sealed class ReadThreads(int maxThreads, bool waitsForDisk = true)
             }
         }
     }
+
+    private sealed record Job(Action Work, Action? Then);
 }
