@@ -289,6 +289,15 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
                     within.Select(x => (x.Item1, x.Value.Floor)),
                     engine.ScanBetween(partition, bounds, limit, valueBytes: null)
                         .Select(x => (x.Key, (x.Stored ?? engine.Read(partition, x.Key).Stored!).Floor)));
+
+                List<RangeRow> packed = [];
+                var isAll = engine.Pack(partition, bounds, new RowPacker(packed, limit, 1 << 20, (_, floor) => floor));
+                Assert.Equal(
+                    within.Select(x => (Convert.ToHexString(x.Item1.Name), x.Value.Floor)),
+                    packed.Select(x => (Convert.ToHexString(x.Name), (ulong)x.Accepted.Value)));
+                foreach (var (known, row) in within.Zip(packed))
+                    if (row.Record.Bytes.Count > 0) Assert.Equal(known.Value.Record, row.Record.ToRecord());
+                Assert.Equal(engine.ScanBetween(partition, bounds, limit + 1, null).Count <= limit, isAll);
             }
 
             var before = after ?? Keys[^1];

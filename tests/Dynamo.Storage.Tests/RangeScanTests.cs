@@ -47,8 +47,27 @@ public sealed class RangeScanTests : IDisposable
 
         Assert.Equal(5, rows.Count);
         Assert.Equal(KeyOf(4), Assert.Single(rows, static row => row.Stored is null).Key);
+        List<RangeRow> packed = [];
+        Assert.True(engine.Pack(P0, Bounds, new RowPacker(packed, 99, int.MaxValue, Accepted)));
+        Assert.Equal([true, true, false, true, true], packed.Select(static row => row.Record.Bytes.Count > 0));
         Assert.Equal(StoreReadStatus.Corrupt, engine.Read(P0, KeyOf(4)).Status);
     }
+
+    [Fact]
+    public void A_packed_page_ends_with_the_row_that_reaches_its_size_unless_it_lists_all_keys()
+    {
+        using var engine = SqliteEngine.Open(_folder.Options);
+        List<RangeRow> page = [], all = [];
+
+        Assert.False(engine.Pack(P0, Bounds, new RowPacker(page, 99, 2 * ValueBytes, Accepted)));
+        Assert.True(engine.Pack(P0, Bounds, new RowPacker(all, 99, 2 * ValueBytes, Accepted) { ListsAllKeys = true }));
+
+        Assert.Equal([RowOf(2).Record, RowOf(3).Record], page.Select(static row => row.Record.ToRecord()));
+        Assert.Equal([true, true, false, false, false], all.Select(static row => row.Record.Bytes.Count > 0));
+        Assert.Equal(0, engine.Measures().RowCacheBytes);
+    }
+
+    private static Ballot Accepted(Ballot promised, Ballot accepted) => accepted;
 
     private static string TextOf(int number) => new((char)('a' + number), ValueBytes);
 

@@ -65,8 +65,8 @@ internal sealed record FindRequest(IndexRange Range, int Limit) : ClientRequest
 /// <param name="Last">Whether this is the final page.</param>
 internal sealed record Matches(ImmutableArray<IndexPlace> Places, bool Last) : Outcome
 {
-    /// <summary>The candidates' values, as far as the query has read them. This is not serialized.</summary>
-    internal ImmutableArray<Value?> Values { private get; init; } = [];
+    /// <summary>The payloads of the candidates, as far as the query has read them. This is not serialized.</summary>
+    internal ImmutableArray<ReadOnlyMemory<byte>?> Payloads { private get; init; } = [];
 
     /// <summary>The state of <see cref="FindRequest.Collection"/>, or null. This is not serialized.</summary>
     /// <remarks>If it is set, that state was current during the query, and the places include all its terms.</remarks>
@@ -76,8 +76,8 @@ internal sealed record Matches(ImmutableArray<IndexPlace> Places, bool Last) : O
 
     public override string Sentence => $"{Places.Length} matches.";
 
-    /// <summary>Returns a candidate's linearizably read value, or null if the caller must read its key.</summary>
-    internal Value? ValueAt(int index) => Values.IsEmpty ? null : Values[index];
+    /// <summary>Returns a candidate's linearizably read payload, or null if the caller must read its key.</summary>
+    internal ReadOnlyMemory<byte>? PayloadAt(int index) => Payloads.IsEmpty ? null : Payloads[index];
 
     public bool Equals(Matches? other) => other is not null && Last == other.Last && Places.AsSpan().SequenceEqual(other.Places.AsSpan());
 

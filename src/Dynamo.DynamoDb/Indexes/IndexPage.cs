@@ -102,7 +102,8 @@ internal sealed class IndexPage(
         {
             var (place, name) = (found.Places[i], NameOf(found.Places[i]));
             var isOutdated = false;
-            if (found.ValueAt(i) is not { } value || StoredItem.Decode(value) is not { } item || !TryAdd(place, item))
+            if (found.PayloadAt(i) is not { } payload || StoredItem.OfPayload(payload) is not { } item
+                || !TryAdd(place, item))
             {
                 if (!_rows.ContainsKey(name)) await ReadMissing(found, i).ConfigureAwait(false);
                 isOutdated = _rows[name]?.Place.Equals(place) != true;
@@ -136,7 +137,7 @@ internal sealed class IndexPage(
     // Reads the next candidates that came without a value.
     private async Task ReadMissing(Matches found, int first)
     {
-        var names = found.Places.Where((_, i) => i == first || (i > first && found.ValueAt(i) is null)).Select(NameOf)
+        var names = found.Places.Where((_, i) => i == first || (i > first && found.PayloadAt(i) is null)).Select(NameOf)
             .Where(name => !_rows.ContainsKey(name)).Distinct().Take(ParallelReads).ToList();
         var reads = names.Select(name => call.Items.Read(Candidates.KeyOf(table, name), call.Remaining));
         foreach (var (name, item) in names.Zip(await Task.WhenAll(reads).ConfigureAwait(false)))

@@ -6,9 +6,9 @@ namespace Dynamo.DynamoDb;
 /// <summary>The JSON object of a response. It is buffered, because its checksum is sent in a header.</summary>
 internal sealed class ResponseBody : IBufferWriter<byte>, IDisposable
 {
-    private const int InitialBytes = 4096, MaxMessageLength = 8192;
+    private const int InitialBytes = 4096, PageBytes = 32 << 10, MaxMessageLength = 8192;
     private byte[] _buffer = [];
-    private int _length;
+    private int _length, _previousLength;
 
     public ResponseBody()
     {
@@ -59,7 +59,9 @@ internal sealed class ResponseBody : IBufferWriter<byte>, IDisposable
         var needed = _length + Math.Max(sizeHint, 1);
         if (needed > _buffer.Length)
         {
-            var larger = ArrayPool<byte>.Shared.Rent(Math.Max(needed, Math.Max(InitialBytes, 2 * _buffer.Length)));
+            // A client that reads pages gets similar ones, and doubling would copy each of them twice.
+            var expected = _length > PageBytes ? _previousLength : InitialBytes;
+            var larger = ArrayPool<byte>.Shared.Rent(Math.Max(needed, Math.Max(expected, 2 * _buffer.Length)));
             _buffer.AsSpan(0, _length).CopyTo(larger);
             ArrayPool<byte>.Shared.Return(_buffer);
             _buffer = larger;
@@ -75,6 +77,7 @@ internal sealed class ResponseBody : IBufferWriter<byte>, IDisposable
     {
         Json.Reset();
         ArrayPool<byte>.Shared.Return(_buffer);
+        if (_length > PageBytes) _previousLength = _length;
         (_buffer, _length) = ([], 0);
     }
 

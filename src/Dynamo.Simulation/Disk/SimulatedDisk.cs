@@ -142,11 +142,11 @@ internal sealed partial class SimulatedDisk : INodeStore, IRowRebuilder, IRowCac
         return _mutant is null ? read : _mutant.OnRead(this, partition, key, read);
     }
 
-    public (ulong, ulong)? TryCopy(PartitionId partition, Key key, WireWriter to)
+    public (ulong, ulong)? TryCopy(PartitionId partition, Key key, WireWriter? to)
     {
         if (_mutant is not null || CachesRows?.Invoke() != true
             || ReadWithoutFaults(partition, key) is not { Queued: false, Stored: { } stored }) return null;
-        RecordCodec.Write(to, stored.Record);
+        if (to is not null) RecordCodec.Write(to, stored.Record);
         return (stored.Generation, stored.Floor);
     }
 

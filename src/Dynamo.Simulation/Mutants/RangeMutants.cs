@@ -30,7 +30,7 @@ internal sealed class RangeSkipsUnsyncedRows : TransactionMutant
 {
     protected override ConsistentReply OnResponse(NodeId coordinator, ConsistentCall call, ConsistentReply reply) =>
         reply.Rows is { } page && ReportOf(coordinator, call.Key) is { Role: GroupRole.Syncing }
-            ? reply with { Rows = page with { Rows = page.Rows.RemoveAll(static row => row.Encoded.Count == 0) } }
+            ? reply with { Rows = page with { Rows = page.Rows.RemoveAll(static row => row.Record.IsEmpty) } }
             : reply;
 }
 
@@ -42,7 +42,7 @@ internal sealed class RangePastIntent : TransactionMutant
             : reply;
 
     private static RangeRow Unlocked(Key scope, RangeRow row) =>
-        RangeRow.Of(scope.WithName(row.Name), row.ToRecord().WithIntent(null));
+        RangeRow.Of(scope.WithName(row.Name), row.Record.ToRecord().WithIntent(null));
 }
 
 internal sealed class EndAtEmptyPage : TransactionMutant

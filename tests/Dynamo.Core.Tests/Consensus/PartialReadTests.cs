@@ -159,10 +159,10 @@ public sealed class PartialReadTests
             return proxy;
         }
 
-        public (ulong, ulong)? TryCopy(PartitionId partition, Key key, WireWriter to)
+        public (ulong, ulong)? TryCopy(PartitionId partition, Key key, WireWriter? to)
         {
             if (_inner.Read(partition, key) is not { Queued: false, Stored: { } stored }) return null;
-            RecordCodec.Write(to, stored.Record);
+            if (to is not null) RecordCodec.Write(to, stored.Record);
             return (stored.Generation, stored.Floor);
         }
 

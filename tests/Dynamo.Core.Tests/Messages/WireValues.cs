@@ -28,6 +28,7 @@ internal static class WireValues
         Enum member => member.ToString("D") == "0" ? "" : member.ToString(),
         IFormattable number => number.ToString(null, CultureInfo.InvariantCulture) is not "0" and var text ? text : "",
         VersionVector vector => Of(vector.Ranges.ToArray()),
+        PackedRecord packed => Of(packed.ToRecord()),
         DataRows rows => rows.IsEmpty ? "[]" : Of(rows.Items),
         IEnumerable items => OfItems(items),
         _ => OfMembers(value),

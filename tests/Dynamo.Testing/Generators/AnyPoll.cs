@@ -50,7 +50,8 @@ internal static class AnyPoll
         r.Chance(0.5) ? default : new(r.Below(Ballot.MaxEpoch), r.Below(7), r.Chance(0.5), r.Below(4));
 
     private static TermRow Row(Prng r) => new(
-        Place(r), Any.Partition(r), new Ballot((long)(r.Next() >> 1)), r.Chance(0.5) ? Any.Record(r) : Record.Empty);
+        Place(r), Any.Partition(r), new Ballot((long)(r.Next() >> 1)),
+        PackedRecord.Of(r.Chance(0.5) ? Any.Record(r) : Record.Empty));
 
     private static IndexRange Range(Prng r) => new(Any.Key(r).Bucket, Any.Text(r), Any.Bytes(r, 2), Any.Bytes(r, 3))
     {

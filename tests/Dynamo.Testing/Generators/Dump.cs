@@ -30,6 +30,9 @@ internal static class Dump
             case ReadOnlyMemory<byte> bytes:
                 to.Append("0x").Append(Convert.ToHexString(bytes.Span));
                 break;
+            case PackedRecord packed:
+                Append(to, packed.ToRecord());
+                break;
             case Key key:
                 to.Append(key.Bucket).Append('/').Append(Convert.ToHexString(key.BucketUtf8));
                 to.Append('/').Append(Convert.ToHexString(key.Name)).Append('@').Append(key.Position);

@@ -63,7 +63,7 @@ internal sealed class CandidatePoll(ConsensusNode node, ConsistentType type, Fin
 
         // Another voter takes over the part of a suspect one, which costs less than reading each candidate singly.
         if (IsAnyAwaited && !_hasRepeated && _range.Field != LogId.Field
-            && Enumerable.Range(0, page.Places.Length).Count(i => page.ValueAt(i) is null) > MaxSingleReads)
+            && Enumerable.Range(0, page.Places.Length).Count(i => page.PayloadAt(i) is null) > MaxSingleReads)
         {
             _hasRepeated = true;
             Start();
@@ -100,7 +100,7 @@ internal sealed class CandidatePoll(ConsensusNode node, ConsistentType type, Fin
         var lists = Replies.Select(static reply => reply.Rows).ToArray();
         var capacity = Math.Min(find.Request.Limit, lists.Max(static rows => (int?)rows.Length) ?? 0);
         var places = ImmutableArray.CreateBuilder<IndexPlace>(capacity);
-        var values = ImmutableArray.CreateBuilder<Value?>(capacity);
+        var payloads = ImmutableArray.CreateBuilder<ReadOnlyMemory<byte>?>(capacity);
         var cursors = new int[lists.Length];
         Span<int> leading = new int[lists.Length];
         var copies = new List<Vote>(lists.Length);
@@ -118,12 +118,12 @@ internal sealed class CandidatePoll(ConsensusNode node, ConsistentType type, Fin
             }
 
             places.Add(place);
-            values.Add(ChosenValue(CollectionsMarshal.AsSpan(copies)));
+            payloads.Add(ChosenValue(CollectionsMarshal.AsSpan(copies)));
         }
 
         return new Matches(places.DrainToImmutable(), Last: through is null && count == 0)
         {
-            Values = values.DrainToImmutable(),
+            Payloads = payloads.DrainToImmutable(),
         };
     }
 
@@ -143,12 +143,12 @@ internal sealed class CandidatePoll(ConsensusNode node, ConsistentType type, Fin
         return count;
     }
 
-    // Returns what a QuorumRead would return without a round, unless the key is locked.
-    private Value? ChosenValue(ReadOnlySpan<Vote> copies)
+    // Returns the payload that a QuorumRead would return without a round, unless the key is locked.
+    private ReadOnlyMemory<byte>? ChosenValue(ReadOnlySpan<Vote> copies)
     {
         foreach (var (accepted, record, state) in copies)
         {
-            if (record.IsEmpty || record.Intent is not null) continue;
+            if (record.Kind != RecordKind.Value) continue;
             var (agreeing, isSettled) = (0, false);
             foreach (ref readonly var copy in copies)
             {
@@ -159,13 +159,12 @@ internal sealed class CandidatePoll(ConsensusNode node, ConsistentType type, Fin
 
             var needed = accepted.Epoch == state.Epoch || isSettled ? state.Majority : state.Voters;
             if (state.IsActive && agreeing >= needed
-                && ConsistentRow.Accept(accepted, record).IsReadableAt(Node.Now, Node.View))
-                return ConsistentRow.LiveValueOf(record, Node.Now)?.Value;
+                && ConsistentRow.IsReadable(accepted, record.ExpiresAt, Node.Now, Node.View)) return record.Payload();
         }
 
         return null;
     }
 
     // A voter's row of a candidate.
-    private readonly record struct Vote(Ballot Accepted, Record Record, VoterState State);
+    private readonly record struct Vote(Ballot Accepted, PackedRecord Record, VoterState State);
 }

@@ -159,10 +159,11 @@ internal sealed record TermsReply(
 /// <param name="Partition">The key's partition.</param>
 /// <param name="Accepted">The key's accepted ballot, or none unless it is an active voter's durable vote.</param>
 /// <param name="Record">The record of that ballot, or an empty one if this voter does not send it.</param>
-internal readonly record struct TermRow(IndexPlace Place, PartitionId Partition, Ballot Accepted, Record Record)
+internal readonly record struct TermRow(IndexPlace Place, PartitionId Partition, Ballot Accepted, PackedRecord Record)
 {
     public static TermRow Read(ref WireReader from) => new(
-        from.Place(), from.Partition(), from.Ballot(), from.Bool() ? RecordCodec.ReadRecord(ref from) : Record.Empty);
+        from.Place(), from.Partition(), from.Ballot(),
+        from.Bool() ? PackedRecord.Of(RecordCodec.ReadRecord(ref from)) : PackedRecord.Empty);
 
     public static void Write(WireWriter to, TermRow row)
     {
@@ -170,7 +171,7 @@ internal readonly record struct TermRow(IndexPlace Place, PartitionId Partition,
         to.Partition(row.Partition);
         to.Ballot(row.Accepted);
         to.Bool(!row.Record.IsEmpty);
-        if (!row.Record.IsEmpty) RecordCodec.Write(to, row.Record);
+        if (!row.Record.IsEmpty) row.Record.Write(to);
     }
 }
 

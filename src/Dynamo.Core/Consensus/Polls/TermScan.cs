@@ -16,6 +16,10 @@ internal sealed class TermScan(ConsensusNode node, ArraySegment<ConsensusGroup?>
     private const int MaxSkipped = 2048;
 
     private readonly int _limit = Math.Clamp(get.Limit, 1, FindRequest.MaxCandidates);
+    [ThreadStatic]
+    private static WireWriter? t_scratch;
+
+    private readonly ByteArena _records = new();
     private readonly byte[] _bucket = TypedBucket.Utf8(get.Range.Bucket);
     private readonly Part[] _parts = new Part[groups.Count];
     private readonly List<TermRow> _rows = [];
@@ -110,7 +114,7 @@ internal sealed class TermScan(ConsensusNode node, ArraySegment<ConsensusGroup?>
         foreach (var term in _terms)
         {
             ref var part = ref PartOf(term.Partition);
-            var row = new TermRow(term.Place, term.Partition, default, Record.Empty);
+            var row = new TermRow(term.Place, term.Partition, default, PackedRecord.Empty);
             var duty = part.Duty ??= DutyIn(part);
             if ((duty == Duty.Nothing ? row : WithVote(row, duty)) is { } listed) _rows.Add(listed);
         }
@@ -125,7 +129,8 @@ internal sealed class TermScan(ConsensusNode node, ArraySegment<ConsensusGroup?>
         if (!Key.TryRead(_bucket, place.Name.Span, out var key)) return null;
 
         var sends = duty == Duty.Records && _valueBytes < MaxValueBytes;
-        if (GroupRows.TryReadStored(node.Store, partition, key, !sends, out var isQueued) is not { } row)
+        var checksTerm = sends || _isInline || get.Range.Field == LogId.Field;
+        if (Read(partition, key, sends, checksTerm, out var isQueued) is not var (accepted, record))
         {
             _unreadable ??= (key, partition);
             return listed;
@@ -133,7 +138,7 @@ internal sealed class TermScan(ConsensusNode node, ArraySegment<ConsensusGroup?>
 
         // Outside a step, the item may just have moved, and this term is then its only candidate. A ballot confirms
         // only the record that another voter sends, so that voter's check is enough.
-        if ((sends || _isInline || get.Range.Field == LogId.Field) && !HasTerm(row.Record, place.Term.Span))
+        if (checksTerm && !HasTerm(record, place.Term.Span))
         {
             RepairOrphan(place, key);
             return _isInline ? null : listed;
@@ -141,14 +146,28 @@ internal sealed class TermScan(ConsensusNode node, ArraySegment<ConsensusGroup?>
 
         // A queued accept is no vote yet, and the sync may still replace a syncing voter's row.
         if (isQueued || !PartOf(partition).IsServing) return listed;
-        if (sends) _valueBytes += row.Record.EstimatedSize - AllowancePerRecord;
-        return listed with { Accepted = row.Accepted, Record = sends ? row.Record : Record.Empty };
+        if (sends) _valueBytes += record.Bytes.Count - AllowancePerRecord;
+        return listed with { Accepted = accepted, Record = sends ? record : PackedRecord.Empty };
     }
 
-    private bool HasTerm(Record record, ReadOnlySpan<byte> term) =>
-        get.Range.Field == LogId.Field || record.Intent is not null
-            ? !record.IsEmpty && RecordCodec.ExpiryOfTerm(RecordCodec.ToBytes(record), get.Range.Field, term) > 0
-            : record.Siblings is [{ Value: { } value }] && IndexRows.Has(value, get.Range.Field, term);
+    // A cached row needs no objects, unless it is to be stripped of its value.
+    private (Ballot Accepted, PackedRecord Record)? Read(
+        PartitionId partition, Key key, bool withValue, bool withTerms, out bool isQueued)
+    {
+        var copy = withValue ? t_scratch ??= new WireWriter() : null;
+        copy?.Clear();
+        isQueued = false;
+        if (withValue == withTerms && (node.Store as IRowCache)?.TryCopy(partition, key, copy) is (_, not 0 and var floor)
+            && (copy is null ? PackedRecord.Empty : RecordCodec.Pack(_records.Copy(copy.Written))) is
+            { Kind: not RecordKind.Unknown } cached) return (new Ballot((long)floor), cached);
+
+        return GroupRows.TryReadStored(node.Store, partition, key, !withValue, out isQueued) is { } row
+            ? (row.Accepted, withTerms ? PackedRecord.Of(row.Record) : PackedRecord.Empty)
+            : null;
+    }
+
+    private bool HasTerm(PackedRecord record, ReadOnlySpan<byte> term) =>
+        !record.IsEmpty && RecordCodec.ExpiryOfTerm(record.Bytes, get.Range.Field, term) > 0;
 
     // The store removes an index row whose record lacks the term when a full index scan meets it.
     private void RepairOrphan(IndexPlace place, Key key)
@@ -211,7 +230,7 @@ internal sealed class TermScan(ConsensusNode node, ArraySegment<ConsensusGroup?>
 
     private TermRow Unquarantined(TermRow row) =>
         Key.TryRead(_bucket, row.Place.Name.Span, out var key) && node.Quarantine.Contains(key)
-            ? row with { Accepted = default, Record = Record.Empty }
+            ? row with { Accepted = default, Record = PackedRecord.Empty }
             : row;
 
     // The node's part in a group when the scan began. It has no role if it does not keep the group's votes.

@@ -111,8 +111,7 @@ internal sealed record RangeRows(Key? Scope, ImmutableArray<RangeRow> Rows, Read
         {
             var key = Scope!.WithName(row.Name);
             to.NextItemKey(key, previous);
-            if (row.Encoded.Count == 0) RecordCodec.Write(to, Record.Empty);
-            else to.Raw(row.Encoded);
+            row.Record.Write(to);
             previous = key;
         }
 

@@ -162,7 +162,7 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
     private static bool HasQuarantinedKey(ConsensusNode node, ScannedRange page) =>
         node.Quarantine.HasKeys && page.Rows.Exists(row => node.Quarantine.Contains(page.KeyOf(row)));
 
-    private static bool HasContent(in RangeRow row) => row.Shape.Kind is not (RecordKind.Empty or RecordKind.Tombstone);
+    private static bool HasContent(in RangeRow row) => row.Record.Kind is not (RecordKind.Empty or RecordKind.Tombstone);
 
     private bool NeedsEveryVoter(Ballot accepted) =>
         !_isEpochSettled && !accepted.IsNone && accepted.Epoch != _configuration.Epoch;
@@ -248,8 +248,8 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
             if (row.Accepted.IsNone && !_isActive) needed = responding;
             var isChosen = agreeing >= needed && row.Accepted != RangeScan.Unsynced;
             if (row.Accepted < era) isChosen &= areOldRowsFinal && agreeing == responding;
-            var isReadable = ConsistentRow.IsReadable(row.Accepted, row.Shape.ExpiresAt, now, view);
-            if (!isChosen || !isReadable) rows.Add(row.WithoutRecord());
+            var isReadable = ConsistentRow.IsReadable(row.Accepted, row.Record.ExpiresAt, now, view);
+            if (!isChosen || !isReadable) rows.Add(row with { Record = PackedRecord.Empty });
             else if (HasContent(row)) rows.Add(row);
         }
 

@@ -103,7 +103,7 @@ internal sealed class RangeScan(ConsensusNode node, ConsensusGroup group, Key sc
 
     private void Count(ref RangeRow row, Bounds bounds)
     {
-        if (row.Shape.Kind == RecordKind.Unknown)
+        if (row.Record.Kind == RecordKind.Unknown)
         {
             var key = scope.WithName(row.Name);
             var read = GroupRows.TryReadStored(node.Store, group.Id.Partition, key, mayOmitValue: !WithValues, out _);
@@ -114,7 +114,7 @@ internal sealed class RangeScan(ConsensusNode node, ConsensusGroup group, Key sc
             else row = RangeRow.Of(key, WithValues ? record : Record.Empty, AcceptedOf(promised, accepted));
         }
 
-        _bytes += row.Name.Count + row.Encoded.Count;
+        _bytes += row.Name.Count + row.Record.Bytes.Count;
     }
 
     private Ballot AcceptedOf(Ballot promised, Ballot accepted) =>

@@ -90,7 +90,7 @@ internal abstract class InFlightPage(
             "A page has no row beyond the place after which it continues.");
     }
 
-    private static bool IsDoubtful(in RangeRow row) => row.Shape.Kind is RecordKind.Empty or RecordKind.Locked;
+    private static bool IsDoubtful(in RangeRow row) => row.Record.Kind is RecordKind.Empty or RecordKind.Locked;
 
     private void Scan(Key scope, SortRange range, int rows, Action<CallResult> then)
     {
@@ -124,12 +124,12 @@ internal abstract class InFlightPage(
                 return;
             }
 
-            Invariant.Holds(row.Shape.Kind != RecordKind.Unknown, "A page has only the records of consistent keys.");
-            if (row.Shape.Kind != RecordKind.Value) continue;
-            if (Form == ItemForm.Payload) _payloads.Add(row.Payload());
-            else _items.Add(ItemOf(scope.WithName(row.Name), row.ToRecord()));
+            Invariant.Holds(row.Record.Kind != RecordKind.Unknown, "A page has only the records of consistent keys.");
+            if (row.Record.Kind != RecordKind.Value) continue;
+            if (Form == ItemForm.Payload) _payloads.Add(row.Record.Payload());
+            else _items.Add(ItemOf(scope.WithName(row.Name), row.Record.ToRecord()));
             Count++;
-            ItemBytes += row.Name.Count + row.Encoded.Count;
+            ItemBytes += row.Name.Count + row.Record.Bytes.Count;
         }
 
         then(next);
@@ -147,7 +147,7 @@ internal abstract class InFlightPage(
         ParallelSteps.Run(doubtful.Count, (i, done) =>
         {
             var key = scope.WithName(rows[doubtful[i]].Name);
-            Read(key, rows[doubtful[i]].ToRecord(), result =>
+            Read(key, rows[doubtful[i]].Record.ToRecord(), result =>
             {
                 rows[doubtful[i]] = RangeRow.Of(key, result.Record.VersionsOnly());
                 done(result.Failure);

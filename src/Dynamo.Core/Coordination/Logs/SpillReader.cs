@@ -54,7 +54,7 @@ internal sealed class SpillReader(InFlightCalls request, Key item, CapturedChang
             return;
         }
 
-        var (key, record) = (_scope.WithName(page.Rows[index].Name), page.Rows[index].ToRecord());
+        var (key, record) = (_scope.WithName(page.Rows[index].Name), page.Rows[index].Record.ToRecord());
         if (record.IsEmpty) request.CallWithOwnTimeout(key, ConsistentOperation.Read, OnRead);
         else OnRead(new CallResult(CallStatus.Done, record));
 

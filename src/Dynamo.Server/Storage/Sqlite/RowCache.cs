@@ -68,7 +68,7 @@ internal sealed class RowCache
         ShardOf(id, out var hash).Read(hash, id, mayOmitValue);
 
     /// <summary>Implements <see cref="IRowCache.TryCopy"/>. A miss is counted by the read after it.</summary>
-    public (ulong, ulong)? CopyTo(RecordRow id, WireWriter to) => ShardOf(id, out var hash).CopyTo(hash, id, to);
+    public (ulong, ulong)? CopyTo(RecordRow id, WireWriter? to) => ShardOf(id, out var hash).CopyTo(hash, id, to);
 
     /// <summary>Adds a row of a sorted bucket to a page, and returns false if it is not cached.</summary>
     public bool TryPack(RowName row, RowPacker to) => ShardOf(SpreadOf(row), out var hash).TryPack(hash, row, to);
@@ -150,12 +150,12 @@ internal sealed class RowCache
             }
         }
 
-        public (ulong, ulong)? CopyTo(uint hash, RowName id, WireWriter to)
+        public (ulong, ulong)? CopyTo(uint hash, RowName id, WireWriter? to)
         {
             lock (_lock)
             {
                 if (Use(hash, id) is not { } row) return null;
-                to.Raw(row.Body);
+                to?.Raw(row.Body);
                 return (row.Generation, row.Floor);
             }
         }

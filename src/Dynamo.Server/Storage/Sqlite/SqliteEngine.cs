@@ -193,7 +193,7 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner, IRowCach
     public StoreRead ReadVersionMetadata(PartitionId partition, Key key, int longerThan) =>
         Read(partition, key, longerThan);
 
-    (ulong, ulong)? IRowCache.TryCopy(PartitionId partition, Key key, WireWriter to) =>
+    (ulong, ulong)? IRowCache.TryCopy(PartitionId partition, Key key, WireWriter? to) =>
         new RecordRow(partition, key) is var row && _overlay.Records.Newest(row) is null
         && Volatile.Read(ref _disposed) == 0 ? _cache.CopyTo(row, to) : null;
 

@@ -41,10 +41,16 @@ internal sealed class TableClient(ConsistentCluster c, string name = "b")
             for (var i = 0; i < page.Places.Length; i++)
             {
                 Assert.True(Key.TryIn(Bucket, page.Places[i].Name.Span, out var key));
-                var read = page.ValueAt(i) is null ? c.Cluster.Get(at, key) : null;
-                if (read is { IsSuccess: false }) return null;
-                var value = page.ValueAt(i) ?? (read as Found)?.Siblings[0].Value;
-                if (value is not null && IndexedValue.Has(value, term)) items.Add(Show(key, value));
+                if (page.PayloadAt(i) is { } payload)
+                {
+                    items.Add(Show(key, new Value { Body = payload }));
+                    continue;
+                }
+
+                var read = c.Cluster.Get(at, key);
+                if (!read.IsSuccess) return null;
+                if (read is Found { Siblings: [{ Value: { } value }] } && IndexedValue.Has(value, term))
+                    items.Add(Show(key, value));
             }
 
             if (page.Last) return items;

@@ -39,10 +39,14 @@ internal sealed class ReadLatency
 /// <summary>Counts the steps of one connection's current read.</summary>
 internal sealed class StepTimer
 {
-    private int _steps, _slowSteps;
+    // Reading the clock twice takes a tenth of a warm step, so a long read times only a sample of its later steps.
+    private const int FirstSteps = 16, SampleEvery = 8;
+
+    private int _allSteps, _steps, _slowSteps;
 
     public int Step(StatementHandle statement)
     {
+        if (_allSteps++ >= FirstSteps && _allSteps % SampleEvery != 0) return statement.Step();
         var began = Stopwatch.GetTimestamp();
         var code = statement.Step();
         _steps++;
@@ -53,6 +57,7 @@ internal sealed class StepTimer
     public void EndRead(ReadLatency latency)
     {
         latency.Record(_steps, _slowSteps);
+        _allSteps = 0;
         _steps = 0;
         _slowSteps = 0;
     }
