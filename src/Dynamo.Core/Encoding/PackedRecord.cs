@@ -17,7 +17,8 @@ internal readonly record struct PackedRecord(
     public Instant ExpiresAt => Expiry == 0 ? Instant.Never : new Instant(Expiry);
 
     /// <summary>Returns a record's packed form, which shares its bytes.</summary>
-    public static PackedRecord Of(Record record) => record.IsEmpty ? Empty : RecordCodec.Pack(RecordCodec.ToBytes(record));
+    public static PackedRecord Of(Record record) =>
+        record.IsEmpty ? Empty : RecordCodec.Pack(RecordCodec.ToBytes(record));
 
     /// <summary>Returns the record, which retains no other.</summary>
     public Record ToRecord() => IsEmpty ? Record.Empty

@@ -20,9 +20,10 @@ public sealed partial class Key
     internal ReadOnlySpan<byte> PlaceOf(ReadOnlySpan<byte> name) => IsBucketScope ? name : SortKeyOf(name);
 
     /// <summary>Returns the key of a name in this sorted bucket. The name is not validated.</summary>
-    internal Key WithName(ReadOnlySpan<byte> name) => !IsBucketScope && HashedPart(name).SequenceEqual(HashedPart(_name))
-        ? new Key(Bucket, _bucketUtf8, name.ToArray(), Position)
-        : new Key(Bucket, _bucketUtf8, name.ToArray());
+    internal Key WithName(ReadOnlySpan<byte> name) =>
+        !IsBucketScope && HashedPart(name).SequenceEqual(HashedPart(_name))
+            ? new Key(Bucket, _bucketUtf8, name.ToArray(), Position)
+            : new Key(Bucket, _bucketUtf8, name.ToArray());
 
     /// <summary>Returns the inclusive bound of the keys of this scope from a place on.</summary>
     internal Key LowerBound(ReadOnlySpan<byte> from) => BoundAt(IsBucketScope && from.IsEmpty ? [0, 0] : from);

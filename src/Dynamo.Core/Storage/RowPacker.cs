@@ -8,6 +8,8 @@ namespace Dynamo.Core.Contracts;
 internal sealed class RowPacker(
     List<RangeRow> rows, int limit, long? recordBytes, Func<Ballot, Ballot, Ballot> acceptedOf)
 {
+    private const int MinGrowth = 16;
+
     private readonly ByteArena _arena = new();
     private int _count;
     private long _bytes;
@@ -42,6 +44,7 @@ internal sealed class RowPacker(
 
     private void Append(in RangeRow row)
     {
+        if (rows.Count == rows.Capacity) rows.Capacity += Math.Min(Room, Math.Max(MinGrowth, 3 * rows.Count));
         rows.Add(row);
         _bytes += row.Name.Count + row.Record.Bytes.Count;
         _count++;

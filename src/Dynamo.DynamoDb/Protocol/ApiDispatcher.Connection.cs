@@ -18,6 +18,9 @@ internal sealed partial class ApiDispatcher
 
         private CallState _current;
 
+        // A client that reads pages gets similar ones.
+        private int _previousBytes;
+
         public HttpContext Http => http;
 
         public Func<Task> Route => field ??= () => dispatcher.Route(this);
@@ -32,7 +35,7 @@ internal sealed partial class ApiDispatcher
             _current = new CallState(service, new CallOrigin(http, requestId), operation);
             _bodies ??= new CallBodies(http, service.Admission, service.Time, MaxBodyBytes);
             _response?.Json.WriteStartObject();
-            _response ??= new ResponseBody();
+            _response ??= new ResponseBody { ExpectedPageBytes = _previousBytes };
             try
             {
                 try
@@ -124,6 +127,7 @@ internal sealed partial class ApiDispatcher
         {
             var isReusable = _current is { Error: null, Response.Length: <= ByteBudget.Negligible }
                 && IsOnOneItem(_current.Operation);
+            _previousBytes = _current.Response.Length;
             _current = default;
             _bodies!.Release();
             _response!.Clear();

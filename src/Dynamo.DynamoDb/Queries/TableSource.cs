@@ -24,7 +24,8 @@ internal sealed class TableSource(ApiCall call, TableDefinition table) : IItemSo
         return Decode(
             Pages.OfRange(call.Node, request, next => next with { Limit = NextLimit(limit), Timeout = call.Remaining }),
             static page => page.Payloads,
-            page => page.ContinueAfter is { } last && IsSlowAfterRequest() && TryStopAt(keys.Partition[0].Bytes, last));
+            page => page.ContinueAfter is { } last && IsSlowAfterRequest()
+                && TryStopAt(keys.Partition[0].Bytes, last));
     }
 
     public IAsyncEnumerable<Item> Scan(Segment segment, Item? exclusiveStart, int limit)
@@ -81,7 +82,8 @@ internal sealed class TableSource(ApiCall call, TableDefinition table) : IItemSo
     }
 
     private async IAsyncEnumerable<Item> Decode<TPage>(
-        IAsyncEnumerable<TPage> pages, Func<TPage, List<ReadOnlyMemory<byte>>?> payloadsOf, Func<TPage, bool> stopsAfter)
+        IAsyncEnumerable<TPage> pages, Func<TPage, List<ReadOnlyMemory<byte>>?> payloadsOf,
+        Func<TPage, bool> stopsAfter)
     {
         await foreach (var page in pages.ConfigureAwait(false))
         {

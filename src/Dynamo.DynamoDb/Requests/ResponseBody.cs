@@ -8,7 +8,7 @@ internal sealed class ResponseBody : IBufferWriter<byte>, IDisposable
 {
     private const int InitialBytes = 4096, PageBytes = 32 << 10, MaxMessageLength = 8192;
     private byte[] _buffer = [];
-    private int _length, _previousLength;
+    private int _length;
 
     public ResponseBody()
     {
@@ -18,6 +18,9 @@ internal sealed class ResponseBody : IBufferWriter<byte>, IDisposable
 
     /// <summary>The writer, positioned inside the object.</summary>
     public Utf8JsonWriter Json { get; }
+
+    /// <summary>The likely size of a large response, so that it need not be copied each time it has doubled.</summary>
+    public int ExpectedPageBytes { get; init; }
 
     /// <summary>Leaves out the middle of a long error message, which repeats a large part of the request.</summary>
     public static string Shorten(string message)
@@ -59,8 +62,7 @@ internal sealed class ResponseBody : IBufferWriter<byte>, IDisposable
         var needed = _length + Math.Max(sizeHint, 1);
         if (needed > _buffer.Length)
         {
-            // A client that reads pages gets similar ones, and doubling would copy each of them twice.
-            var expected = _length > PageBytes ? _previousLength : InitialBytes;
+            var expected = _length > PageBytes ? ExpectedPageBytes : InitialBytes;
             var larger = ArrayPool<byte>.Shared.Rent(Math.Max(needed, Math.Max(expected, 2 * _buffer.Length)));
             _buffer.AsSpan(0, _length).CopyTo(larger);
             ArrayPool<byte>.Shared.Return(_buffer);
@@ -77,7 +79,6 @@ internal sealed class ResponseBody : IBufferWriter<byte>, IDisposable
     {
         Json.Reset();
         ArrayPool<byte>.Shared.Return(_buffer);
-        if (_length > PageBytes) _previousLength = _length;
         (_buffer, _length) = ([], 0);
     }
 

@@ -60,8 +60,9 @@ internal static class ValueWriter
                 writer.WriteStartArray();
                 for (var at = 0; at < bytes.Length;)
                 {
-                    if (type == AttributeType.L) WriteValue(writer, ReadType(bytes, ref at), ReadPrefixed(bytes, ref at));
-                    else WriteContents(writer, ReadType(bytes, ref at), ReadPrefixed(bytes, ref at));
+                    var inner = ReadType(bytes, ref at);
+                    if (type == AttributeType.L) WriteValue(writer, inner, ReadPrefixed(bytes, ref at));
+                    else WriteContents(writer, inner, ReadPrefixed(bytes, ref at));
                 }
 
                 writer.WriteEndArray();

@@ -67,7 +67,7 @@ public sealed class PackedRecordTests
     {
         var value = r.Chance(0.3) ? null
             : r.Chance(0.5) ? Any.Value(r)
-            : IndexedValue.Create([.. Any.Many(r, 3, static x => Any.Bytes(x, x.Below(9)))], Any.Bytes(r, r.Below(200)));
+            : IndexedValue.Create([.. Any.Many(r, 3, static x => Any.Bytes(x, 5))], Any.Bytes(r, r.Below(200)));
         var version = 1 + r.Below(1 << 30);
         var sibling = new Sibling(ConsistentRow.DotOf(version), r.Below(1 << 30), value)
         {

@@ -134,8 +134,8 @@ internal sealed class CandidatePoll(ConsensusNode node, ConsistentType type, Fin
         for (var i = 0; i < lists.Length; i++)
         {
             if (cursors[i] == lists[i].Length) continue;
-            var order = count == 0 ? 0
-                : _range.Compare(lists[i].ItemRef(cursors[i]).Place, lists[leading[0]].ItemRef(cursors[leading[0]]).Place);
+            var order = count == 0 ? 0 : _range.Compare(
+                lists[i].ItemRef(cursors[i]).Place, lists[leading[0]].ItemRef(cursors[leading[0]]).Place);
             if (order < 0) count = 0;
             if (order <= 0) leading[count++] = i;
         }

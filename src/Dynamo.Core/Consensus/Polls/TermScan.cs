@@ -157,9 +157,12 @@ internal sealed class TermScan(ConsensusNode node, ArraySegment<ConsensusGroup?>
         var copy = withValue ? t_scratch ??= new WireWriter() : null;
         copy?.Clear();
         isQueued = false;
-        if (withValue == withTerms && (node.Store as IRowCache)?.TryCopy(partition, key, copy) is (_, not 0 and var floor)
-            && (copy is null ? PackedRecord.Empty : RecordCodec.Pack(_records.Copy(copy.Written))) is
-            { Kind: not RecordKind.Unknown } cached) return (new Ballot((long)floor), cached);
+        if (withValue == withTerms && node.Store is IRowCache cache
+            && cache.TryCopy(partition, key, copy) is (_, not 0 and var floor))
+        {
+            var cached = copy is null ? PackedRecord.Empty : RecordCodec.Pack(_records.Copy(copy.Written));
+            if (cached.Kind != RecordKind.Unknown) return (new Ballot((long)floor), cached);
+        }
 
         return GroupRows.TryReadStored(node.Store, partition, key, !withValue, out isQueued) is { } row
             ? (row.Accepted, withTerms ? PackedRecord.Of(row.Record) : PackedRecord.Empty)

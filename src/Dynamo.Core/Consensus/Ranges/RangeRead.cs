@@ -162,7 +162,8 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
     private static bool HasQuarantinedKey(ConsensusNode node, ScannedRange page) =>
         node.Quarantine.HasKeys && page.Rows.Exists(row => node.Quarantine.Contains(page.KeyOf(row)));
 
-    private static bool HasContent(in RangeRow row) => row.Record.Kind is not (RecordKind.Empty or RecordKind.Tombstone);
+    private static bool HasContent(in RangeRow row) =>
+        row.Record.Kind is not (RecordKind.Empty or RecordKind.Tombstone);
 
     private bool NeedsEveryVoter(Ballot accepted) =>
         !_isEpochSettled && !accepted.IsNone && accepted.Epoch != _configuration.Epoch;

@@ -89,8 +89,8 @@ internal sealed class RangeScan(ConsensusNode node, ConsensusGroup group, Key sc
             _hasFailed = range.IsDescending && bounds.Before is null;
             var isAll = range.IsDescending ? Descending(bounds, count + 1) : Pack(bounds, count);
             var end = first;
-            for (; end < _rows.Count && end - first < count && _bytes < RangeReadRequest.PageBytes && !_hasFailed; end++)
-                Count(ref CollectionsMarshal.AsSpan(_rows)[end], bounds);
+            while (end < Math.Min(_rows.Count, first + count) && _bytes < RangeReadRequest.PageBytes && !_hasFailed)
+                Complete(ref CollectionsMarshal.AsSpan(_rows)[end++], bounds);
             _isLast = isAll && end == _rows.Count;
             _rows.RemoveRange(end, _rows.Count - end);
         }
@@ -101,7 +101,8 @@ internal sealed class RangeScan(ConsensusNode node, ConsensusGroup group, Key sc
         }
     }
 
-    private void Count(ref RangeRow row, Bounds bounds)
+    // Reads a row that the scan has left unread, and counts its size.
+    private void Complete(ref RangeRow row, Bounds bounds)
     {
         if (row.Record.Kind == RecordKind.Unknown)
         {

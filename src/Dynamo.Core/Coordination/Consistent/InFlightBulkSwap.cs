@@ -13,8 +13,8 @@ internal sealed class InFlightBulkSwap(CoordinatingNode node, RequestOrigin orig
     protected override void Begin()
     {
         InFlightBulkWrite.CheckPage(Node.View!, [.. request.Rows.Select(static row => row.Key)]);
-        var rows = request.Rows.Select(static row =>
-            new KeyedRecord(row.Key, ConsistentRow.RecordOf(new Sibling(ConsistentRow.DotOf(row.Version), 0, row.Value))));
+        var rows = request.Rows.Select(static row => new KeyedRecord(
+            row.Key, ConsistentRow.RecordOf(new Sibling(ConsistentRow.DotOf(row.Version), 0, row.Value))));
         var page = new KeyedRecords([.. rows]);
         var swap = new ConsistentOperation(OperationKind.Bulk, WriteCondition.Unchanged) { Page = page };
         Call(request.Rows[0].Key, swap, result => Result = result.Failure

@@ -184,5 +184,6 @@ internal sealed class InFlightScan(CoordinatingNode node, RequestOrigin origin, 
         ? SortRange.All.After(request.From.After.Span)
         : SortRange.All;
 
-    private void End(ScanCursor? next) => Result = new ScanPage(TakeItems(), next) { Eras = _eras, Payloads = Payloads };
+    private void End(ScanCursor? next) =>
+        Result = new ScanPage(TakeItems(), next) { Eras = _eras, Payloads = Payloads };
 }

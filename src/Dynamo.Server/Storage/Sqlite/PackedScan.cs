@@ -2,11 +2,11 @@ using Dynamo.Core.Replication;
 
 namespace Dynamo.Storage;
 
-/// <summary>Merges the queued, logged and stored rows of a range into a page, as <see cref="RowScans.Pack"/> does.</summary>
+/// <summary>Merges the queued, logged and stored rows of a range for <see cref="RowScans.Pack"/>.</summary>
 /// <remarks>It takes records from the row cache, but adds none, so that a long scan evicts nothing.</remarks>
 internal readonly struct PackedScan(PartitionId partition, RowBounds bounds, RowCache cache, RowPacker to)
 {
-    /// <summary>Returns whether all rows have fit. Of two rows with one key, that of the earlier input counts.</summary>
+    /// <summary>Returns whether all rows have fit. For each key, the first input that has it counts.</summary>
     /// <param name="pending">All queued changes of the range.</param>
     /// <param name="logged">More rows of the redo log than the page can use, or all.</param>
     /// <param name="rows">The rows of the database.</param>

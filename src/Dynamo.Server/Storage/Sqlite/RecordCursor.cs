@@ -8,7 +8,7 @@ namespace Dynamo.Storage;
 /// <param name="rows">The bound query of the columns b, n, deleted, sum, generation, floor, body, large and p.</param>
 /// <param name="partition">The partition.</param>
 /// <param name="range">The range. The caller applies an upper bound within a bucket.</param>
-/// <param name="corruptKeys">Collects the rows whose key is corrupt; null to return them like other corrupt rows.</param>
+/// <param name="corruptKeys">Collects the rows whose key is corrupt; null to return them too.</param>
 internal sealed class RecordCursor(Statement rows, PartitionId partition, KeyRange range, CorruptKeys? corruptKeys)
     : IDisposable
 {
@@ -84,8 +84,8 @@ internal sealed class RecordCursor(Statement rows, PartitionId partition, KeyRan
     private bool IsInOrder(ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> name)
     {
         var previous = _previous.Written;
-        if (!previous.IsEmpty
-            && Compare(bucket, name, previous[.._previousBucketBytes], previous[_previousBucketBytes..]) > 0) return true;
+        var split = _previousBucketBytes;
+        if (!previous.IsEmpty && Compare(bucket, name, previous[..split], previous[split..]) > 0) return true;
         if (range.After is { } after && Compare(bucket, name, after.BucketUtf8, after.Name) <= 0) return false;
         if (!previous.IsEmpty && IsIntact)
             throw new SqliteFailure(SQLitePCL.raw.SQLITE_CORRUPT, "its records are out of order");
