@@ -52,6 +52,7 @@ internal class NodePort(DynamoSystem initial, BackupJob backups) : IInternalNode
     public BootstrapConfig BootstrapConfig => _node.BootstrapConfig;
     public Ring Ring => _node.Ring;
     public string[] Addresses => _node.Addresses;
+    public string[] HeardAddresses => _node.HeardAddresses;
     public ClusterView? View => _node.View;
     public virtual NodeTelemetry? Telemetry => _node.Telemetry;
     public virtual Task<Outcome> Execute(ClientRequest request) => _node.Execute(request);

@@ -43,6 +43,21 @@ public sealed class AddressTests
         NodeEndpoint At(string host, int node) => new(host, ports[LoopbackCluster.Name(node)].Port);
     }
 
+    [Fact]
+    public async Task A_peer_counts_as_heard_only_once_it_has_started()
+    {
+        await using var cluster = LoopbackCluster.Of(3);
+        await cluster.Start(1);
+        await cluster.Start(2);
+        await Eventually("node2 is heard", () => cluster[1].HeardAddresses.Contains(cluster[2].Address));
+        var unheard = Assert.Single(cluster[1].Addresses.Except(cluster[1].HeardAddresses));
+
+        await cluster.Start(3);
+
+        Assert.Equal(cluster[3].Address, unheard);
+        await Eventually("node3 is heard", () => cluster[1].HeardAddresses.Contains(unheard));
+    }
+
     [IPv6Fact]
     public async Task Nodes_with_IPv6_addresses_form_a_cluster()
     {

@@ -260,8 +260,33 @@ public sealed class TriggerTests
         Task Move(params string[] addresses)
         {
             foreach (var node in _tables.Simulator.Members)
-                ((SimulatedPort)((TableProcess)node.Layer!).Service.Node).Addresses = addresses;
+                ((SimulatedPort)((TableProcess)node.Layer!).Service.Node).HeardAddresses = addresses;
             return Cluster.Delay(20 * Second);
+        }
+    });
+
+    [Fact]
+    public void The_old_address_of_a_node_that_has_not_started_does_not_hide_a_copy() => Run(async () =>
+    {
+        SetAddresses(heard: ["a", "b", "joined"], unheard: []);
+        var handler = await Create("index");
+        SetAddresses(heard: ["x", "y"], unheard: ["joined"]);
+        await Cluster.Delay(20 * Second);
+        await Put(1);
+        await Cluster.Delay(20 * Second);
+        Assert.Equal((0, "stopped"), (handler.Calls, (await handler.Status())?.Text("state")));
+
+        // The node has kept its address after all.
+        SetAddresses(heard: ["x", "y", "joined"], unheard: []);
+        await UntilDelivered(handler);
+
+        void SetAddresses(string[] heard, string[] unheard)
+        {
+            foreach (var node in _tables.Simulator.Members)
+            {
+                var port = (SimulatedPort)((TableProcess)node.Layer!).Service.Node;
+                (port.HeardAddresses, port.UnheardAddresses) = (heard, unheard);
+            }
         }
     });
 

@@ -315,6 +315,7 @@ internal sealed class PeerConnections(
         peer.Claims.OnNewHolder();
         _handshakes.OnPeerAccepted(peer.Node, header.Address);
         UseReportedAddress(peer, header, effects);
+        effects.Add(new PublishPeers());
         if (!peer.IsMember) return;
         // Exchange hellos at once: a new process knows nothing about this one, and its own details may have changed.
         // A new member rejects requests until a hello confirms that it is no longer rejected itself.

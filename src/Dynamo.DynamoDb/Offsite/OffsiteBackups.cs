@@ -51,7 +51,7 @@ internal sealed class OffsiteBackups(DynamoDbService service)
     /// <exception cref="TimelineEndedException">The cluster must not write to it.</exception>
     public async Task<Timeline> OpenOwn(OffsiteState state, CancellationToken cancel)
     {
-        if (DiskCopy.IsSuspected(state.Addresses, Addresses))
+        if (DiskCopy.IsSuspected(state.Addresses, (service.Node as IInternalNodePort)?.HeardAddresses ?? []))
             throw new TimelineEndedException($"{DiskCopy.Reason} {StartAgain}");
         await CheckGeneration(state);
         var timeline = await Open(state.Timeline, cancel);

@@ -5,12 +5,14 @@ internal sealed class TriggerOrigin(INodePort node)
 {
     private const int MaxStored = 16;
 
-    private string[] Current => field ??= (node as IInternalNodePort)?.Addresses ?? [];
+    private string[] Known => (node as IInternalNodePort)?.Addresses ?? [];
+
+    private string[] Heard => field ??= (node as IInternalNodePort)?.HeardAddresses ?? [];
 
     /// <summary>The value for <see cref="TriggerDefinition.Addresses"/>.</summary>
-    public string[] Addresses => field ??= [.. Current.Order(StringComparer.Ordinal).Take(MaxStored)];
+    public string[] Addresses => field ??= [.. Known.Order(StringComparer.Ordinal).Take(MaxStored)];
 
-    public bool IsCopy(TriggerDefinition trigger) => DiskCopy.IsSuspected(trigger.Addresses, Current);
+    public bool IsCopy(TriggerDefinition trigger) => DiskCopy.IsSuspected(trigger.Addresses, Heard);
 
     /// <summary>Returns whether some, but not all, of the nodes are new since a trigger stored them.</summary>
     public bool IsOutdated(TriggerDefinition trigger) => !IsCopy(trigger) && Addresses.Except(trigger.Addresses).Any();

@@ -74,6 +74,10 @@ public sealed partial class DynamoSystem
     /// <summary>The remoting addresses of this node and its peers.</summary>
     internal string[] Addresses => [Address, .. _wiring.State.Peers.Values.Select(static peer => peer.Address)];
 
+    /// <summary>The address of this node, and those of the peers that it has heard since it started.</summary>
+    internal string[] HeardAddresses =>
+        [Address, .. _wiring.State.Peers.Values.Where(static peer => peer.IsHeard).Select(static peer => peer.Address)];
+
     /// <summary>Completes when the node rejoins under its old name and its stored data is stale.</summary>
     /// <remarks>
     /// The host must stop the actor system, erase the store, write the returned changes and start a new actor system.

@@ -16,6 +16,10 @@ internal interface IInternalNodePort : INodePort
     /// <summary>The remoting addresses of the node and its peers; none if they share a process.</summary>
     string[] Addresses => [];
 
+    /// <summary>Those of <see cref="Addresses"/> that belong to the node, or to a peer that it has heard.</summary>
+    /// <remarks>A copy of the disks still has the original's address of a joined node that has not started.</remarks>
+    string[] HeardAddresses => [];
+
     /// <summary>The node's telemetry; null while it is down.</summary>
     NodeTelemetry? Telemetry => null;
 

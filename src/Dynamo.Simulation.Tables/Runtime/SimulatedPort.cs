@@ -18,7 +18,11 @@ internal sealed class SimulatedPort(DynamoNode node, TableMailbox mailbox, Func<
 
     public ClusterView? View => node.View;
 
-    public string[] Addresses { get; set; } = [];
+    public string[] Addresses => [.. HeardAddresses, .. UnheardAddresses];
+
+    public string[] HeardAddresses { get; set; } = [];
+
+    public string[] UnheardAddresses { get; set; } = [];
 
     public TableMailbox TableMailbox => mailbox;
 

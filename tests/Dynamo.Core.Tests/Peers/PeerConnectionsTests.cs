@@ -34,7 +34,9 @@ public sealed class PeerConnectionsTests
     public void A_new_process_gets_a_hello_and_the_fence_once()
     {
         Assert.NotNull(Receive(B, "b:1"));
-        Expect(new SendHello("b:1", WantsReply: true, HearsYou: true), new SendFence(B), new ReportAlive(B));
+        Expect(
+            new PublishPeers(), new SendHello("b:1", WantsReply: true, HearsYou: true), new SendFence(B),
+            new ReportAlive(B));
         Assert.NotNull(Receive(B, "b:1"));
         Expect();
     }

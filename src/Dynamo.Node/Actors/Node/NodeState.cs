@@ -92,4 +92,5 @@ internal sealed class NodeState(ClusterKeys keys, IStorageEngine? backup)
 /// <summary>A node's addresses.</summary>
 /// <param name="Address">Its actor system, such as <c>akka.tcp://dynamo@127.0.0.1:9001</c>.</param>
 /// <param name="HttpUrl">Its HTTP address, "" when not known.</param>
-internal sealed record PeerUrls(string Address, string HttpUrl);
+/// <param name="IsHeard">Whether the node has been heard at that address since this process started.</param>
+internal sealed record PeerUrls(string Address, string HttpUrl, bool IsHeard);

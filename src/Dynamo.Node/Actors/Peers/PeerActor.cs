@@ -423,8 +423,9 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
                 _actorsByAddress.Clear();
                 _peerRefs.Clear();
                 _wiring.State.Peers = _connections.Peers
-                    .Select(static peer => KeyValuePair.Create(peer.Node, new PeerUrls(peer.Address, peer.HttpUrl)))
-                    .Append(KeyValuePair.Create(_wiring.Self, new PeerUrls(_address, _wiring.State.HttpUrl)))
+                    .Select(static peer =>
+                        KeyValuePair.Create(peer.Node, new PeerUrls(peer.Address, peer.HttpUrl, peer.IsIdentified)))
+                    .Append(KeyValuePair.Create(_wiring.Self, new PeerUrls(_address, _wiring.State.HttpUrl, true)))
                     .ToImmutableSortedDictionary();
                 break;
             case PeerEffect.LogRejectedPeer(var peer, var rejection):
