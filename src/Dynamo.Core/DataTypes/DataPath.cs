@@ -142,7 +142,8 @@ internal readonly struct DataPath : IEquatable<DataPath>
         _ => false,
     };
 
-    private DataPath Append(byte kind, ReadOnlySpan<byte> name) => new([.. Bytes, kind, (byte)name.Length, .. name]);
+    private DataPath Append(byte kind, ReadOnlySpan<byte> name) =>
+        new([.. Bytes, .. (ReadOnlySpan<byte>)[kind, (byte)name.Length], .. name]);
 }
 
 /// <summary>The naming of the hidden bucket that stores CRDT rows alongside a bucket's plain values.</summary>

@@ -75,12 +75,15 @@ internal static partial class RecordCodec
             return null;
         if (head.IsEmpty) head = [0];
         var payload = body[IndexedValue.HeadOf(body).Length..];
-        var start = new WireWriter(IndexedValue.ContentType.Length + 16);
+        var start = new WireWriter(metadata.Length + IndexedValue.ContentType.Length + 16);
+        start.Raw(metadata[..valueAt]);
         start.Text(IndexedValue.ContentType);
         start.Text("");
         start.Count(0);
         start.Count(head.Length + payload.Length);
-        return [.. metadata[..valueAt], .. start.Written, .. head, .. payload];
+
+        // With more than three parts, the compiler would add each byte to a list.
+        return [.. start.Written, .. head, .. payload];
     }
 
     private static bool TryFindOnlyValue(ReadOnlySpan<byte> record, out int valueAt, out ReadOnlySpan<byte> body)

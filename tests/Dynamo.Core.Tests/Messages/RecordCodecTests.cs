@@ -8,6 +8,20 @@ public class RecordCodecTests
     private static readonly ReplicaId A = new(new NodeId("a"), 1);
 
     [Fact]
+    public void Joining_an_outline_and_a_payload_allocates_little_more_than_the_record()
+    {
+        var value = IndexedValue.Create([[1, 2, 3]], new byte[10_000]);
+        var record = RecordCodec.ToBytes(ConsistentRow.RecordOf(new Sibling(ConsistentRow.DotOf(5), 1, value)));
+        var outline = RecordCodec.MetadataOfConsistent(record, new WireWriter())!;
+        Assert.Equal(record, RecordCodec.WithPayloadOf(outline, record));
+
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        RecordCodec.WithPayloadOf(outline, record);
+
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, record.Length, record.Length + 1000);
+    }
+
+    [Fact]
     public void Values_of_a_record_out_of_a_message_outlive_the_message()
     {
         var dot = new Dot(A, 1);
