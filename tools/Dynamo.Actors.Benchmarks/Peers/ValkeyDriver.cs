@@ -7,12 +7,14 @@ namespace Dynamo.Actors.Benchmarks.Peers;
 /// <summary>A Valkey primary with replicas. Each <c>SET</c> is pipelined with a <c>WAITAOF</c>.</summary>
 /// <remarks>
 /// <c>WAITAOF</c> covers only the writes of its own connection and blocks that connection, so each worker has its own.
-/// On a shared connection every request would wait for the syncs of all earlier ones.
+/// On a shared connection every request would wait for the syncs of all earlier ones. Reads share one, on which the
+/// client pipelines them.
 /// </remarks>
 internal sealed class ValkeyDriver(string primary) : IStoreDriver
 {
     private const int TimeoutMilliseconds = 10_000, Replicas = 2;
     private readonly List<ConnectionMultiplexer> _connections = [];
+    private ConnectionMultiplexer? _reads;
     private int _workers;
 
     public async Task Prepare(ParseResult options)
@@ -20,20 +22,23 @@ internal sealed class ValkeyDriver(string primary) : IStoreDriver
         var isFirst = _connections.Count == 0;
         _workers = LoadPlan.Read(options).InFlight;
         while (_connections.Count < _workers) await Retry.Run(async () => _connections.Add(await Connect()));
-        if (isFirst) await Retry.Run(() => Put(0, "ready", [1], Replicas));
+        if (!isFirst) return;
+        await Retry.Run(async () => _reads = await Connect());
+        await Retry.Run(() => Put(0, "ready", [1], Replicas));
     }
 
     public Task Put(int worker, string key, byte[] value) => Put(worker, key, value, replicas: 1);
 
     public async Task<int> Get(int worker, string key)
     {
-        using var value = await _connections[worker].GetDatabase().StringGetLeaseAsync(key);
+        using var value = await _reads!.GetDatabase().StringGetLeaseAsync(key);
         return value?.Length ?? 0;
     }
 
     public async ValueTask DisposeAsync()
     {
         foreach (var connection in _connections) await connection.DisposeAsync();
+        if (_reads is not null) await _reads.DisposeAsync();
     }
 
     private Task<ConnectionMultiplexer> Connect() => ConnectionMultiplexer.ConnectAsync(new ConfigurationOptions
