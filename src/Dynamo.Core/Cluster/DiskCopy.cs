@@ -4,7 +4,7 @@ namespace Dynamo.Core.Contracts;
 internal static class DiskCopy
 {
     /// <summary>The start of the message for a cluster that <see cref="IsSuspected"/>.</summary>
-    public const string Reason = "All nodes have new addresses, so this may be a copy.";
+    public const string Reason = "All running nodes have new addresses, so this may be a copy.";
 
     /// <summary>Returns whether some addresses of nodes have been stored, and no node has any of them now.</summary>
     /// <param name="stored">The addresses that have been stored.</param>

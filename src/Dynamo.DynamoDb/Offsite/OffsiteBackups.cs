@@ -52,7 +52,8 @@ internal sealed class OffsiteBackups(DynamoDbService service)
     public async Task<Timeline> OpenOwn(OffsiteState state, CancellationToken cancel)
     {
         if (DiskCopy.IsSuspected(state.Addresses, (service.Node as IInternalNodePort)?.HeardAddresses ?? []))
-            throw new TimelineEndedException($"{DiskCopy.Reason} {StartAgain}");
+            throw new TimelineEndedException(
+                $"{DiskCopy.Reason} The timeline continues if a node returns at its old address. {StartAgain}");
         await CheckGeneration(state);
         var timeline = await Open(state.Timeline, cancel);
         if (Settings.KeyFile is not null && !timeline.IsEncrypted)

@@ -127,7 +127,7 @@ internal sealed partial class ApiDispatcher
         {
             var isReusable = _current is { Error: null, Response.Length: <= ByteBudget.Negligible }
                 && IsOnOneItem(_current.Operation);
-            _previousBytes = _current.Response.Length;
+            _previousBytes = Math.Min(_current.Response.Length, 2 * PageReader.MaxBytes);
             _current = default;
             _bodies!.Release();
             _response!.Clear();
