@@ -101,6 +101,10 @@ public sealed class RepairTests : IAsyncLifetime
     }
 
     [Fact]
+    public void A_node_that_has_not_responded_has_made_no_progress() =>
+        Assert.Equal(0, new Http.NodeRepair(null!, null!).Fraction);
+
+    [Fact]
     public async Task An_unresponsive_node_does_not_block_the_others()
     {
         var closedUrl = $"http://127.0.0.1:{FreePorts.NextRow(1)}";

@@ -45,7 +45,7 @@ internal sealed class NodeRepair(MemberResponse member, MemberConnector members)
     public bool NeedsOnlyScrub { get; init; }
 
     /// <summary>The part of the comparisons and of the scrub that is done, from 0 to 1.</summary>
-    public double Fraction => IsFinished ? 1 : Math.Min(
+    public double Fraction => IsFinished ? 1 : _latest is null ? 0 : Math.Min(
         Pairs == 0 ? 1 : 1 - ((double)Left / Pairs),
         Scrub is { Partitions: > 0 } scrub ? 1 - ((double)scrub.PartitionsLeft / scrub.Partitions) : 1);
 

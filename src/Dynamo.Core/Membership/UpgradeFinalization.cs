@@ -41,7 +41,7 @@ internal sealed class UpgradeFinalization(
         var hasTimedOut = now >= startedAt + Timeout;
         var outcome = _phase switch
         {
-            Phase.Checking => Reject(rings) ?? Check(hasTimedOut, now, effects),
+            Phase.Checking => Reject(rings, now) ?? Check(hasTimedOut, now, effects),
             Phase.Storing => hasTimedOut ? Unconfirmed([membership.Self]) : null,
             _ => AwaitMembers(hasTimedOut),
         };
@@ -64,7 +64,7 @@ internal sealed class UpgradeFinalization(
         return new($"{cause} This request has changed nothing.") { Code = code };
     }
 
-    private NotReady? Reject(RingState rings)
+    private NotReady? Reject(RingState rings, Instant now)
     {
         if (rings.NotServingError is { } notServing) return Failure(notServing.Message);
         if (rings.IsAsking || rings.IsUnconfirmed) return Failure(RingState.AskingSentence(membership.Self));
@@ -72,7 +72,11 @@ internal sealed class UpgradeFinalization(
             return Failure("A membership change is in progress. Wait until it has finished.");
         List<NodeId> older = level > settings.FormatLevel ? [membership.Self]
             : [.. Members.Where(node => _announcements.TryGetValue(node, out var last) && last.Levels.Supported < level)];
-        return older.Count == 0 ? null : Failure(
+
+        // The other members get a moment to respond, so that the message names all that are older.
+        var mayBeIncomplete = level <= settings.FormatLevel && now < startedAt + TransitTime + MaxAge
+            && !Members.All(_announcements.ContainsKey);
+        return older.Count == 0 || mayBeIncomplete ? null : Failure(
             $"These members do not support protocol level {level}: {string.Join(", ", older)}. Upgrade them first.",
             ErrorCode.UpgradeRequired);
     }

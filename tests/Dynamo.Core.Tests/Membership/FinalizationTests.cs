@@ -71,6 +71,18 @@ public sealed class FinalizationTests
     }
 
     [Fact]
+    public void A_request_names_every_older_member()
+    {
+        var cluster = Upgraded(3);
+        Restart(cluster, Second, Old);
+        Restart(cluster, Third, Old);
+        AssertRejected(cluster, ": n02, n03.");
+
+        cluster.Kill(Second);
+        AssertRejected(cluster, $"support protocol level {New}: n03.");
+    }
+
+    [Fact]
     public void A_member_that_stops_after_its_response_no_longer_counts()
     {
         var cluster = Upgraded(3);
