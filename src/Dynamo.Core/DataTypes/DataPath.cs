@@ -142,6 +142,7 @@ internal readonly struct DataPath : IEquatable<DataPath>
         _ => false,
     };
 
+    // With more than three parts, the compiler would add each byte to a list.
     private DataPath Append(byte kind, ReadOnlySpan<byte> name) =>
         new([.. Bytes, .. (ReadOnlySpan<byte>)[kind, (byte)name.Length], .. name]);
 }
