@@ -25,7 +25,7 @@ internal static class EraMutants
         public override Message? OnLocalSend(NodeId node, Message message) => Alter(node, node, message);
 
         protected override Message Alter(NodeId from, NodeId to, Message message) =>
-            message is ConsistentCall call && call.Operation.ItemFor(call.Key) is not null && Simulator.Upgrade is null
+            message is ConsistentCall call && call.Operation.PutsItem(call.Key) && Simulator.Upgrade is null
                 ? call with { Operation = call.Operation with { Era = Ballot.Of(Ballot.MaxEpoch, 0, 0) } }
                 : message;
     }

@@ -6,7 +6,7 @@ using Step = Dynamo.Core.Consensus.OperationKind;
 
 namespace Dynamo.Simulation.Tests;
 
-/// <summary>Writes that are in flight during a backfill, which either never take effect or are in the index.</summary>
+/// <summary>Writes that are in flight during a backfill, which take effect before it has ended or never.</summary>
 public sealed class LateWriteTests
 {
     private const long Value = 2;
@@ -90,6 +90,40 @@ public sealed class LateWriteTests
             bool IsSlow(Message message) => locksInTime
                 ? message is ConsistentReply { Record.Intent: not null } && receiver == writer.Name
                 : IsCall(message, Step.Lock);
+        });
+
+    [Theory]
+    [InlineData("PutItem")]
+    [InlineData("DeleteItem")]
+    public void A_change_that_only_a_crashed_voter_has_accepted_does_not_escape_a_new_stream(string operation) =>
+        CheckStream(3, async (t, enable) =>
+        {
+            var writer = t.Simulator.Nodes[2];
+            Assert.True((await t.Cluster.Call("PutItem", Source.Put("h00", 1), writer)).IsOk);
+            return await RunWithout(t, writer, operation, enable);
+        });
+
+    [Theory]
+    [InlineData("PutItem", false)]
+    [InlineData("DeleteItem", false)]
+    [InlineData("PutItem", true)]
+    [InlineData("DeleteItem", true)]
+    public void A_delayed_change_does_not_escape_a_new_stream(string operation, bool isBackingUp) =>
+        CheckStream(4, async (t, enable) =>
+        {
+            var (writer, isSlowed) = (await NonOwner(t), true);
+            var delay = (long)t.Service.RequestTimeout.TotalMicroseconds + (30 * Second);
+            t.Simulator.ExtraDelay = message => isSlowed && message is ConsistentCall call
+                && call is { Operation.IsWrite: true, Ticket.Session: not 0 }
+                && !TableType.IsMetadata(call.Key.Bucket) ? delay : 0;
+            Assert.False((await t.Cluster.Call(operation, ChangeFor(operation), writer)).IsOk);
+            isSlowed = false;
+
+            // A hold completes the capture without a backfill, which the stream must not take for its own.
+            if (isBackingUp) await HoldUntilComplete(t);
+            await enable();
+            await t.Cluster.Delay(delay);
+            return writer;
         });
 
     [Fact]
@@ -239,6 +273,43 @@ public sealed class LateWriteTests
         }
     }
 
+    // The race enables the stream with the action that it is given. No write follows, so a scan must never change.
+    private static void CheckStream(int nodes, Func<QuietTables, Func<Task>, Task<SimulatedNode>> race)
+    {
+        Assert.False(Run(Of(nodes), Script));
+        var bug = (TableMutant)Simulations.FindBug("backfill-without-era")!.Make(new Prng(1));
+        Assert.True(Run(Of(nodes), Script, mutant: bug), "The script lacks the race.");
+
+        async Task<bool> Script(QuietTables t)
+        {
+            await t.Fill(items: 0);
+            long[]? mirror = null;
+            var reader = await race(t, async () =>
+            {
+                var updated = await t.Cluster.Insist("UpdateTable", Source.SetStream(true));
+                var stream = new { StreamArn = updated.Body.Text("TableDescription", "LatestStreamArn") };
+                await t.Until(async () => (await t.Cluster.Insist("DescribeStream", stream))
+                    .Body.Text("StreamDescription", "StreamStatus") == "ENABLED");
+                mirror = await t.Values(Source.Scan());
+            });
+            await t.Cluster.Delay(12 * Second);
+            await t.Cluster.Call("GetItem", Source.Get("h00"), reader);
+            return !(await t.Values(Source.Scan())).SequenceEqual(mirror!);
+        }
+    }
+
+    private static async Task HoldUntilComplete(QuietTables t)
+    {
+        var (histories, hold) = (t.Service.Histories, new CopyHold("copy", t.Service.Time.GetUtcNow()));
+        var held = await histories.Change(
+            await t.Service.Catalog.Describe(Source.TableName), drains: false,
+            (table, _) => table with { Holds = [hold] });
+        Assert.NotNull((await histories.Complete(held, default))!.History!.CompleteAt);
+    }
+
+    private static object ChangeFor(string operation) =>
+        operation == "PutItem" ? Source.Put("h00", Value) : Source.Get("h00");
+
     // Returns whether the write is in the table but not in the index.
     private static async Task<bool> IsMissing(QuietTables t, SimulatedNode reader)
     {
@@ -267,8 +338,12 @@ public sealed class LateWriteTests
         return t.Simulator.Nodes.Single(node => !owners.Contains(node.Name));
     }
 
-    // Only the writer accepts the write, and it is down during the backfill.
-    private static async Task<SimulatedNode> BackfillWithout(QuietTables t, SimulatedNode writer)
+    private static Task<SimulatedNode> BackfillWithout(QuietTables t, SimulatedNode writer) =>
+        RunWithout(t, writer, "PutItem", () => Backfill(t));
+
+    // Only the writer accepts the write, and it is down during the action.
+    private static async Task<SimulatedNode> RunWithout(
+        QuietTables t, SimulatedNode writer, string operation, Func<Task> action)
     {
         var (network, isCut) = (t.Simulator.Network, false);
         var peers = t.Simulator.Nodes.Where(node => node != writer).ToList();
@@ -278,12 +353,12 @@ public sealed class LateWriteTests
             isCut = true;
             peers.ForEach(peer => network.Cut(writer.Index, peer.Index));
         };
-        var call = t.Cluster.Call("PutItem", Source.Put("h00", Value), writer);
+        var call = t.Cluster.Call(operation, ChangeFor(operation), writer);
         await t.Cluster.Delay(Second / 10);
         t.Simulator.Kill(writer);
         peers.ForEach(peer => network.Reconnect(writer.Index, peer.Index));
         Assert.False((await call).IsOk);
-        await Backfill(t);
+        await action();
 
         // The next round must include the writer.
         t.Simulator.Kill(peers[1]);

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core.Contracts;
 
-/// <summary>The ranges of ballots that separate the writes of items with different index terms.</summary>
+/// <summary>The ranges of ballots that separate the writes of items with different index terms or capture.</summary>
 /// <remarks>
 /// An era is named by its first ballot, and each epoch begins one. A write of an item names the last era in which it
 /// may be proposed, and a backfill ends the earlier ones. See docs/design/late-writes.md.
@@ -24,6 +24,11 @@ internal static class Eras
     /// <summary>Returns the era that follows that of a ballot.</summary>
     public static Ballot After(Ballot ballot) => new(Of(ballot).Value + Ballot.Of(epoch: 0, Rounds, voter: 0).Value);
 }
+
+/// <summary>The last era that suits the definition by which an item's put or delete was made.</summary>
+/// <param name="Last">The era, which was looked up before the definition was checked.</param>
+/// <param name="Suits">Tests whether the write also suits a later era of its key. It must not block.</param>
+internal sealed record EraLimit(long Last, Func<Key, long, bool>? Suits = null);
 
 /// <summary>The latest era that a coordinator has learned for each partition. Any thread may read it.</summary>
 internal sealed class KnownEras

@@ -351,9 +351,8 @@ internal sealed class ConsensusMachine : INodeMachine
 
     // A write that names an era proves the protocol level to a voter that has yet to learn it.
     private Ballot LastEraOf(ConsistentCall call) =>
-        call.Operation.ItemFor(call.Key) is null ? default
-        : !call.Operation.Era.IsNone ? call.Operation.Era
-        : _node.View?.WireLevel >= Eras.Level ? Eras.First
+        call.Operation is { IsChange: true, Era.IsNone: false } ? call.Operation.Era
+        : call.Operation.PutsItem(call.Key) && _node.View?.WireLevel >= Eras.Level ? Eras.First
         : default;
 
     private void StartAfterPrefetch(NodeId from, ConsistentCall call, PendingOperation pending)

@@ -22,8 +22,11 @@ internal sealed record ConsistentOperation(
     public static readonly ConsistentOperation NextEra = new(OperationKind.NextEra);
 
     /// <summary>The last era of an item's write or lock, or the era that a conclusive range read begins.</summary>
-    /// <remarks>It is none for <see cref="Eras.First"/>, which therefore needs no protocol level.</remarks>
+    /// <remarks>A put has none for <see cref="Eras.First"/>, and therefore needs no protocol level.</remarks>
     public Ballot Era { get; init; }
+
+    /// <summary>The caller's limit, from which the coordinator sets <see cref="Era"/>. Node-local.</summary>
+    public EraLimit? OwnEra { get; init; }
 
     /// <summary>The expiry time that replaces <see cref="Ttl"/>, or 0; see <see cref="Expiry.KeptBy"/>.</summary>
     public long ExpiresAt { get; init; }
@@ -70,24 +73,16 @@ internal sealed record ConsistentOperation(
     public static ConsistentOperation Resolve(Intent intent, bool isCommitted) =>
         new(isCommitted ? OperationKind.Apply : OperationKind.Discard) { Intent = new Intent(intent.Id, intent.Attempt) };
 
-    /// <summary>Returns the item with index terms that the operation would store in a key, or null.</summary>
-    public Value? ItemFor(Key key) =>
+    /// <summary>Returns whether the operation would store an item with index terms in a key.</summary>
+    public bool PutsItem(Key key) =>
         (Kind == OperationKind.Lock ? Intent!.Next?.Value : IsWrite ? Value : null)
-        is { ContentType: IndexedValue.ContentType } item && TableType.Contains(key.Bucket) ? item : null;
+        is { ContentType: IndexedValue.ContentType } && TableType.Contains(key.Bucket);
 
     /// <summary>Returns the operation with the expiry time that a client's write names, if that applies.</summary>
     public ConsistentOperation Keeping(long expiresAt, Key key, ClusterView view, Instant now) =>
         expiresAt == 0 || Ttl is null || view.WireLevel < Expiry.ExactLevel
             ? this
             : this with { ExpiresAt = Expiry.KeptBy(expiresAt, view.PropertiesOf(key.Bucket), now) };
-
-    /// <summary>Returns the operation with another <see cref="ItemFor">item</see>, and its last era.</summary>
-    public ConsistentOperation WithItem(Value item, Ballot lastEra) => this with
-    {
-        Value = IsWrite ? item : Value,
-        Intent = IsWrite ? Intent : Intent! with { Next = Intent.Next! with { Value = item } },
-        Era = lastEra > Eras.First ? lastEra : default,
-    };
 
     /// <summary>Returns whether the condition holds for the current value, which is null if there is none.</summary>
     /// <param name="current">The value.</param>

@@ -19,6 +19,9 @@ internal sealed record ConsistentWriteRequest(Key Key, Value? Value, WriteCondit
 
     /// <summary>The change log in which to record the write, or null.</summary>
     internal Capture? Capture { get; init; }
+
+    /// <summary>The limit for an item's write, or null if it suits any era. It is not serialized.</summary>
+    internal EraLimit? Era { get; init; }
 }
 
 /// <summary>The condition of a <see cref="ConsistentWriteRequest"/>.</summary>

@@ -121,7 +121,7 @@ public sealed record Stored(ReadOnlyMemory<byte> Context, ImmutableArray<Sibling
 /// <param name="KeyExists">Whether the key had a value when the condition was checked.</param>
 public sealed record ConditionFailed(bool KeyExists) : Outcome
 {
-    /// <summary>The coordinator's eras if an item's <see cref="Value.LastEra"/> has ended. Never serialized.</summary>
+    /// <summary>The coordinator's eras if a write's <see cref="EraLimit"/> has ended. Never serialized.</summary>
     internal KnownEras? Eras { get; init; }
 
     public override string Sentence => KeyExists

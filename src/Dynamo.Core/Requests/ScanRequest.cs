@@ -22,7 +22,7 @@ internal sealed record ScanRequest(string Bucket, ScanCursor From, PartitionId L
 
     /// <summary>The eras that a conclusive scan has begun so far, by partition; null for an ordinary scan.</summary>
     /// <remarks>
-    /// After a conclusive scan, no write of an item takes effect whose <see cref="Value.LastEra"/> was known before the
+    /// After a conclusive scan, no write of an item takes effect whose <see cref="EraLimit"/> was known before the
     /// first page was requested. It needs <see cref="Contracts.Eras.Level"/>, and is not serialized.
     /// </remarks>
     public ImmutableSortedDictionary<int, Ballot>? Eras { get; init; }

@@ -66,6 +66,9 @@ public sealed record TransactionAction(
     /// <summary>The change log in which to record the action, or null. It is not serialized.</summary>
     internal LogId? Log { get; init; }
 
+    /// <inheritdoc cref="ConsistentWriteRequest.Era"/>
+    internal EraLimit? Era { get; init; }
+
     /// <summary>Returns the reason why the action is malformed, or null.</summary>
     internal string? FindError() =>
         !Enum.IsDefined(Kind) || !Enum.IsDefined(Condition) ? "Its kind or condition is unknown."

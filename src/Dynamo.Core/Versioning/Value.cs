@@ -31,24 +31,6 @@ public sealed class Value : IEquatable<Value>
     /// <summary>User metadata, with names kept as given. Build it from <see cref="NoMetadata"/>.</summary>
     public ImmutableSortedDictionary<string, string> Metadata { get; init; } = NoMetadata;
 
-    /// <summary>The last era in which a new item may be written, or 0 if its terms suit any era.</summary>
-    /// <remarks>The coordinator removes it, so it is never stored. It is not compared either.</remarks>
-    internal long LastEra { get; private init; }
-
-    /// <summary>Tests whether the item's terms also suit a later era of its key. It must not block.</summary>
-    internal Func<Key, long, bool>? SuitsEra { get; private init; }
-
-    /// <summary>Returns a copy with another <see cref="LastEra"/> and <see cref="SuitsEra"/>.</summary>
-    internal Value WithLastEra(long era, Func<Key, long, bool>? suitsEra = null) => new()
-    {
-        Body = Body,
-        ContentType = ContentType,
-        ContentEncoding = ContentEncoding,
-        Metadata = Metadata,
-        LastEra = era,
-        SuitsEra = suitsEra,
-    };
-
     /// <summary>Returns a copy with the given terms in a secondary index field, replacing its previous terms.</summary>
     /// <param name="field">The field name, ending in <c>_bin</c> for strings or <c>_int</c> for integers.</param>
     /// <param name="terms">The terms by which to find the key. Duplicates are ignored; none removes the field.</param>

@@ -190,6 +190,7 @@ internal sealed partial class Catalog
         while (await ReadEntry(key).ConfigureAwait(false) is { } entry)
         {
             var changed = change(entry.Table).Following(entry.Table, _clock.GetUtcNow());
+            if (_node.View()?.FormatLevel >= Eras.Level) changed = changed.EndingWritesOf(entry.Table);
             AssertSuccessor(entry.Table, changed);
             var value = TableCodec.Encode(changed);
             var keepsCaches = KeepsCaches(entry.Table, changed);

@@ -3,7 +3,7 @@ namespace Dynamo.DynamoDb;
 /// <summary>The entries that one compare-and-set or transaction needs beforehand, and those that it replaces.</summary>
 /// <remarks>
 /// Every write of an item passes through it. So it also wakes replication and routine passes, and limits a call's
-/// writes to the <see cref="Eras"/> that their terms suit.
+/// writes to the <see cref="Eras"/> that their terms and capture suit.
 /// </remarks>
 internal sealed class EntryWrites(TableStore store)
 {
@@ -16,14 +16,15 @@ internal sealed class EntryWrites(TableStore store)
     private Catalog? _catalog;
 
     /// <summary>Replaces an item and its entries in the background. Returns false if the item has changed.</summary>
-    /// <remarks>A value with new attributes needs a <see cref="Value.LastEra"/>, and fails after that era.</remarks>
+    /// <remarks>A write that changes attributes needs an era, and fails after it.</remarks>
     public static async Task<bool> Replace(
-        TableStore store, TableDefinition table, Key key, ItemRow old, Value? value, Capture? capture = null)
+        TableStore store, TableDefinition table, Key key, ItemRow old, Value? value, Capture? capture = null,
+        EraLimit? era = null)
     {
-        var (entries, lastEra) = (new EntryWrites(store), value?.LastEra ?? 0);
-        value = entries.AddEntries(table, key, old, value)?.WithLastEra(lastEra);
+        var entries = new EntryWrites(store);
+        value = entries.AddEntries(table, key, old, value);
         await entries.Put(call: null).ConfigureAwait(false);
-        var stored = await store.CompareAndSet(key, old.Context, value, capture: capture).ConfigureAwait(false);
+        var stored = await store.CompareAndSet(key, old.Context, value, ttl: null, capture, era).ConfigureAwait(false);
         await entries.CleanUp(isApplied: stored is not null).ConfigureAwait(false);
         return stored is not null;
     }
@@ -46,14 +47,13 @@ internal sealed class EntryWrites(TableStore store)
     /// <param name="key">The item's key.</param>
     /// <param name="old">The version that the write must replace. It may be null only without builds.</param>
     /// <param name="value">The new value with its terms, or null for a delete.</param>
-    public Value? Add(TableDefinition table, Key key, ItemRow? old, Value? value)
+    public (Value? Value, EraLimit Era) Add(TableDefinition table, Key key, ItemRow? old, Value? value)
     {
-        if (AddEntries(table, key, old, value) is not { } item) return null;
         _table ??= table;
         if (!ReferenceEquals(_table, table)
             && _otherTables?.Contains(table, ReferenceEqualityComparer.Instance) != true)
             (_otherTables ??= []).Add(table);
-        return item.WithLastEra(store.EraOf(key), SuitsEra);
+        return (AddEntries(table, key, old, value), new EraLimit(store.EraOf(key), SuitsEra));
     }
 
     /// <summary>Stores the new entries, for a client's call or, if that is null, in the background.</summary>

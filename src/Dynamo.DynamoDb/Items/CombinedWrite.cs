@@ -135,7 +135,7 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
         if (!ItemStore.HasTimeToWrite(call)) return Attempt.Retry;
 
         var entries = new EntryWrites(call.Store);
-        var value = entries.Add(table, _key, old, change.Encode());
+        var (value, era) = entries.Add(table, _key, old, change.Encode());
         try
         {
             await entries.Put(call).ConfigureAwait(false);
@@ -152,6 +152,7 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
         {
             Context = old?.Context ?? default,
             Capture = CaptureOf(table, changes),
+            Era = era,
             MayWriteTables = true,
         };
         switch (await call.Node.Execute(request).ConfigureAwait(false))

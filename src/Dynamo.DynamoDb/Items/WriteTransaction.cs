@@ -132,13 +132,15 @@ internal sealed class WriteTransaction(ApiCall call, ItemWrite[] writes, Idempot
 
     private TransactionAction ActionOf(int index, ItemRow? old, ItemChange change, EntryWrites entries)
     {
-        var value = IsCheck(index) ? null : entries.Add(change.Table, writes[index].Key, old, change.Encode());
+        var (value, era) =
+            IsCheck(index) ? default : entries.Add(change.Table, writes[index].Key, old, change.Encode());
         var kind = IsCheck(index) ? ActionKind.Check : value is null ? ActionKind.Delete : ActionKind.Put;
         var condition = old is null ? WriteCondition.None : WriteCondition.Unchanged;
         return new TransactionAction(writes[index].Key, kind, condition, value)
         {
             Context = old?.Context ?? default,
             Log = change.Table.Capture?.Log,
+            Era = era,
         };
     }
 

@@ -88,14 +88,14 @@ internal sealed class ImageWriter(LocalReplica local, Replica peer, StoredCursor
     // The item is not validated, because an index that its writer did not have must not stop replication.
     private async Task<bool> Write(Key key, ItemImage image, ItemRow row)
     {
-        var lastEra = local.Store.EraOf(key);
+        var era = new EraLimit(local.Store.EraOf(key));
         var table = await local.Get();
-        var value = StoredItem.WithTerms(table, image.Value()).WithLastEra(lastEra);
+        var value = StoredItem.WithTerms(table, image.Value());
         var isReported = image.Stamp().IsExpiry && table.Replicas!.ReportsExpiry(image.Stamp(), isOwn: false);
         var capture = table.Capture is { } plain ? plain with { IsExpiry = isReported } : null;
         try
         {
-            if (!await EntryWrites.Replace(local.Store, table, key, row, value, capture))
+            if (!await EntryWrites.Replace(local.Store, table, key, row, value, capture, era))
                 return false;
         }
         catch (ApiException error) when (error.Code == "ValidationException" && StoredItem.TryDecode(value) is { } item)

@@ -27,6 +27,7 @@ internal sealed class ReplicaLifecycle(LocalReplica local)
     {
         await Catalog.Settle(table.Name);
         await Task.Delay(local.Service.RequestTimeout, local.Service.Time, cancel);
+        if (await ConclusiveScan.IsPending(local.Store, table)) return;
         await local.Change(static set => set with { IsStamped = true });
     }
 

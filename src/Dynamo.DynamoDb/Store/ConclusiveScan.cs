@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Dynamo.DynamoDb;
 
-/// <summary>One node's reads for a backfill, behind which no write with older terms takes effect.</summary>
+/// <summary>One node's reads for a backfill, behind which no write by an older definition takes effect.</summary>
 /// <remarks>
 /// No cache may have an earlier definition when it reads its first page. It is thread-safe. See
 /// docs/design/late-writes.md.
@@ -29,6 +29,11 @@ internal sealed class ConclusiveScan(TableStore store, TableDefinition table)
     public static bool IsNeeded(TableDefinition table, ClusterView? view) => table.ConclusiveAfter is { } id
         ? table.LastIndexId > id
         : table.SchemaVersion > 1 && view?.FormatLevel >= Eras.Level;
+
+    /// <summary>Returns whether a table's latest conclusive backfill has yet to end the writes in flight.</summary>
+    public static async Task<bool> IsPending(TableStore store, TableDefinition table) =>
+        table is { IsServing: true, Archived: null } && table.LastIndexId > table.ConclusiveAfter
+        && (await store.ReadState(table.Id).ConfigureAwait(false)).LastIndexId < table.LastIndexId;
 
     /// <inheritdoc cref="TableStore.Scan"/>
     public async Task<ScanPage> Read(string bucket, ScanCursor from, PartitionId? through)

@@ -111,14 +111,17 @@ internal sealed class TableStore(INodePort node, TimeProvider time)
     /// <param name="value">The new value, or null to delete the key.</param>
     /// <param name="ttl">The value's time to live, or null for none.</param>
     /// <param name="capture">The instruction to record the write in a change log, or null.</param>
+    /// <param name="era">The era after which the write of an item fails, or null.</param>
     public async Task<Stored?> CompareAndSet(
-        Key key, ReadOnlyMemory<byte> expected, Value? value, TimeSpan? ttl = null, Capture? capture = null)
+        Key key, ReadOnlyMemory<byte> expected, Value? value, TimeSpan? ttl = null, Capture? capture = null,
+        EraLimit? era = null)
     {
         var options = new PutOptions { Timeout = Timeout, Ttl = ttl };
         var request = new ConsistentWriteRequest(key, value, WriteCondition.Unchanged, options)
         {
             Context = expected,
             Capture = capture,
+            Era = era,
             MayWriteTables = true,
         };
         var outcome = await Execute(request).ConfigureAwait(false);

@@ -123,6 +123,7 @@ internal sealed class ItemExpiry(TableStore store, Catalog catalog)
     private async Task<bool> Delete(
         TableDefinition table, TimeToLiveDefinition ttl, Key key, long expiry, ReplicaStatus? peers)
     {
+        var era = new EraLimit(store.EraOf(key));
         if (await store.Read(key) is not { } found
             || store.CorruptItems.Decode(table, new KeyedValue(key, found)) is not { } item
             || IndexTerms.ExpiryOf(ttl, item) != expiry
@@ -134,8 +135,8 @@ internal sealed class ItemExpiry(TableStore store, Catalog catalog)
             current.Replicas?.ReportsExpiry(stamp, isOwn: true, id => peers?.Of(id)?.MayBeLost() == true) != false;
         var capture = current.Capture is { } plain ? plain with { IsExpiry = isReported } : null;
         var marker = current.Replicas is null ? null : StoredItem.Encode(current, null, stamp);
-        await EntryWrites.Replace(store, current, key, ItemRow.Of(found), marker, capture);
-        return true;
+        return await EntryWrites.Replace(store, current, key, ItemRow.Of(found), marker, capture, era)
+            || store.EraOf(key) == era.Last || await Delete(table, ttl, key, expiry, peers);
     }
 
     // Returns the current definition if it still has the setting.

@@ -60,6 +60,7 @@ internal sealed class InFlightConsistent : InFlightCalls
         _operation = new ConsistentOperation(OperationKind.Write, write.Condition, Version: 0, write.Value, ttl)
         {
             Capture = write.Capture,
+            OwnEra = write.Era,
         }.Keeping(write.Options.ExpiresAt, _key, Node.View!, Now);
         Result = Node.Decode(_key, write.Context, ref _operation);
         if (Result is not null) return;

@@ -35,9 +35,8 @@ internal sealed class VoterCall(
     private ConsistentOperation? _sent;
     private Instant _sentAt, _retryAt = Instant.Never, _probeAt = Instant.Never;
     private int _passes, _owners, _reachableOwners;
-    private bool _mayReachMajority, _skipsRetiring, _hasOwnEra;
+    private bool _mayReachMajority, _skipsRetiring;
     private NodeId _untrustedClock;
-    private Func<Key, long, bool>? _suitsEra;
 
     private enum State
     {
@@ -95,7 +94,7 @@ internal sealed class VoterCall(
     public void StartPass()
     {
         var view = Node.View!;
-        if (!_hasOwnEra && operation.ItemFor(key) is { } item) SetEra(item);
+        SetEra(view);
         var owners = GroupOwners.Of(view, key);
         List<NodeId> reachable = new(owners.Length);
         foreach (var owner in owners)
@@ -216,21 +215,22 @@ internal sealed class VoterCall(
 
     public override string ToString() => $"{operation.Kind} of {key}: {_state} at {_voter}";
 
-    private void SetEra(Value item)
+    // A voter cannot tell an item's delete from another, so a delete names even the first era.
+    private void SetEra(ClusterView view)
     {
-        _hasOwnEra = item.LastEra != 0;
-        _suitsEra = item.SuitsEra;
-        operation = _hasOwnEra
-            ? operation.WithItem(item.WithLastEra(0), new Ballot(item.LastEra))
-            : operation.WithItem(item, Node.Eras.Of(Node.View!.Ring.PartitionOf(key)));
+        var isPut = operation.PutsItem(key);
+        if (!isPut && operation.OwnEra is null) return;
+        var era = operation.OwnEra is { } own ? new Ballot(own.Last) : Node.Eras.Of(view.Ring.PartitionOf(key));
+        if (era > operation.Era && (era > Eras.First || (!isPut && view.WireLevel >= Eras.Level)))
+            operation = operation with { Era = era };
     }
 
-    // Only the caller can tell whether an item with an era of its own has the terms that the next one requires.
+    // Only the caller can tell whether a write with an era of its own has the terms and the capture of the next.
     private void OnEraEnded(Ballot current)
     {
         Node.Eras.Learn(Node.View!.Ring.PartitionOf(key), current);
         _candidates.Clear();
-        if (_hasOwnEra && _suitsEra?.Invoke(key, current.Value) != true)
+        if (operation.OwnEra is { } own && own.Suits?.Invoke(key, current.Value) != true)
         {
             End(CallResult.Of(new ConditionFailed(KeyExists: true) { Eras = Node.Eras }));
             return;

@@ -65,7 +65,7 @@ internal sealed class InFlightCommit(CoordinatingNode node, RequestOrigin origin
             var action = request.Actions[i];
             var ttl = action.Value is null || action.Log is not null ? null
                 : action.Ttl ?? Node.View!.PropertiesOf(action.Key.Bucket).Ttl;
-            _locks[i] = new ConsistentOperation(OperationKind.Lock, action.Condition, Ttl: ttl)
+            _locks[i] = new ConsistentOperation(OperationKind.Lock, action.Condition, Ttl: ttl) { OwnEra = action.Era }
                 .Keeping(action.ExpiresAt, action.Key, Node.View!, Now);
             if (Node.Decode(action.Key, action.Context, ref _locks[i]) is not { } error) continue;
             Result = new BadContext($"The context for {action.Key} is invalid. {error.Reason}");

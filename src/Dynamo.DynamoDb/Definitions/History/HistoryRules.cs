@@ -8,9 +8,11 @@ internal static class HistoryRules
         /// <summary>The instruction with which every write of an item must be sent, or null.</summary>
         public Capture? Capture => table.IsCapturing ? new Capture(table.History!.Log) : null;
 
-        public bool IsCapturing => table.History is { } history && (table.Replicas is not null
-            || history.RecoveryDays > 0 || !table.Holds.IsEmpty || history.EnabledStream() is not null
-            || history.Offsite is not null);
+        public bool IsCapturing => table.HasLastingCapture || (table.History is not null && !table.Holds.IsEmpty);
+
+        /// <summary>Whether anything but the holds of running copies needs the log.</summary>
+        public bool HasLastingCapture => table.History is { } history && (table.Replicas is not null
+            || history.RecoveryDays > 0 || history.EnabledStream() is not null || history.Offsite is not null);
 
         /// <summary>Whether the operations on items accept the table.</summary>
         public bool IsServing => !table.IsDeleting && table.Filling is null;
@@ -37,5 +39,19 @@ internal static class HistoryRules
             table.IsCapturing && !previous.IsCapturing
                 ? table with { History = table.History! with { Epoch = table.History.Epoch + 1, CompleteAt = null } }
                 : table.WithReplicasFollowing(previous, now);
+
+        /// <summary>Returns the definition with a backfill, if earlier writes lack its capture or its stamps.</summary>
+        /// <remarks>The backfill ends those that are in flight, so this needs <see cref="Eras.Level"/>.</remarks>
+        public TableDefinition EndingWritesOf(TableDefinition previous)
+        {
+            var beginsCapture = table.HasLastingCapture && !previous.HasLastingCapture;
+            var beginsStamps = table.Replicas is { IsStamped: false } && previous.Replicas is null;
+            return !previous.IsServing || !(beginsCapture || beginsStamps) ? table : table with
+            {
+                ConclusiveAfter = table.ConclusiveAfter ?? table.LastIndexId,
+                LastIndexId = table.LastIndexId + 1,
+                History = beginsCapture ? table.History! with { CompleteAt = null } : table.History,
+            };
+        }
     }
 }

@@ -47,9 +47,9 @@ internal static class ItemReplacement
     }
 
     private static ItemBatchWrite InCurrentEra(HttpRequestContext ctx, ItemBatchWrite write) =>
-        write with { Value = write.Value?.WithLastEra(ctx.Node.TableApi()?.EraOf(write.Key) ?? 0) };
+        write with { Era = ctx.Node.TableApi() is { } api ? new EraLimit(api.EraOf(write.Key)) : null };
 
-    // The terms suit a later era too, provided that the definition is still current once that era is known.
+    // The write suits a later era too, provided that the definition is still current once that era is known.
     private static async Task<Outcome> WriteInAnyEra(
         HttpRequestContext ctx, ItemBatch batch, ItemBatchWrite write, Outcome? state)
     {
@@ -90,6 +90,7 @@ internal static class ItemReplacement
         {
             MayWriteTables = true,
             Capture = capture,
+            Era = write.Era,
         };
         return state switch
         {
@@ -135,4 +136,8 @@ internal sealed record ItemBatch(
 /// <param name="Key">The item's key.</param>
 /// <param name="Version">The version that the key must have, or 0 if it must be absent.</param>
 /// <param name="Value">The stored item; null to delete it.</param>
-internal sealed record ItemBatchWrite(Key Key, ulong Version, Value? Value);
+internal sealed record ItemBatchWrite(Key Key, ulong Version, Value? Value)
+{
+    /// <inheritdoc cref="ConsistentWriteRequest.Era"/>
+    public EraLimit? Era { get; init; }
+}
