@@ -219,6 +219,23 @@ public abstract class EngineContract : IDisposable
     }
 
     [Fact]
+    public void Key_scans_at_a_time_report_expired_keys_as_deleted()
+    {
+        Value small = new() { Body = new byte[1] }, large = new() { Body = new byte[100_000] };
+        Engine.Store(Put(KeyOf(1), Siblings(3, (small, 10))), Put(KeyOf(2), Siblings(3, (small, 10), (small, 0))));
+        Engine.Store(Put(KeyOf(3), Siblings(3, (small, 10), (null, 0), (small, 20))));
+        Engine.Store(Put(KeyOf(4), Siblings(3, (large, 10))));
+
+        Assert.Equal([false, false, false, false], DeletedAt(9));
+        Assert.Equal([true, false, false, true], DeletedAt(10));
+        Assert.Equal([true, false, true, true], DeletedAt(20));
+        Assert.DoesNotContain(Engine.ScanKeys(P0, "b", null, 9), static row => row.IsDeleted);
+
+        IEnumerable<bool> DeletedAt(long now) =>
+            Engine.ScanKeys(P0, "b", null, 9, new Instant(now)).Select(static row => row.IsDeleted);
+    }
+
+    [Fact]
     public void A_hint_is_removed_only_with_its_current_stamp()
     {
         var first = HintOf(Ann, KeyOf(1), Engine.NextHintStamp());

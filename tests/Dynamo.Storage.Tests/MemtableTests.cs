@@ -153,7 +153,8 @@ public sealed class MemtableTests : IDisposable
         {
             var expected =
                 keys.Where(row => (bucket is null || row.Key.Bucket == bucket) && row.Key.CompareTo(after) > 0);
-            Assert.Equal(expected.Take(limit), memtable.Keys(at.Partition, new KeyRange(bucket, after), limit));
+            Assert.Equal(
+                expected.Take(limit), memtable.Keys(at.Partition, new KeyRange(bucket, after), limit, now: default));
         }
 
         var before = keys.Where(row => row.Key.Bucket == at.Key.Bucket && row.Key.CompareTo(at.Key) < 0).Reverse();

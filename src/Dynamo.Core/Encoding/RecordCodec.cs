@@ -248,6 +248,28 @@ internal static partial class RecordCodec
         }
     }
 
+    /// <summary>Returns the time in microseconds from which a live record is <see cref="Record.IsGoneAt"/>.</summary>
+    /// <returns>That time, or <see cref="long.MaxValue"/> if there is none.</returns>
+    internal static long LastExpiryOf(ReadOnlySpan<byte> record)
+    {
+        if (HasIntent(record)) return long.MaxValue;
+        var from = new WireReader(record);
+        var last = 0L;
+        SkipRanges(ref from);
+        for (var siblings = from.Count(MaxSiblings); siblings > 0 && !from.Failed; siblings--)
+        {
+            SkipDot(ref from);
+            from.Number();
+            var kind = ReadKind(ref from, out var expiresAt);
+            if (kind == Plain) return long.MaxValue;
+            if (kind != Expiring) continue;
+            last = Math.Max(last, expiresAt);
+            SkipValue(ref from);
+        }
+
+        return last == 0 || from.Failed ? long.MaxValue : last;
+    }
+
     // Skips everything before the siblings.
     private static void SkipRanges(ref WireReader from)
     {

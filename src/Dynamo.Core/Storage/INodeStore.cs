@@ -57,6 +57,12 @@ public interface INodeStore
     /// <remarks>Cheaper than <see cref="Scan"/>: it does not read bodies.</remarks>
     IReadOnlyList<(Key Key, bool IsDeleted)> ScanKeys(PartitionId partition, string? bucket, Key? after, int limit);
 
+    /// <summary>Returns a page of keys in which those that have expired at a time count as deleted.</summary>
+    /// <remarks>The default implementation ignores the time, so a node's store must override it.</remarks>
+    IReadOnlyList<(Key Key, bool IsDeleted)> ScanKeys(
+        PartitionId partition, string? bucket, Key? after, int limit, Instant now) =>
+        ScanKeys(partition, bucket, after, limit);
+
     /// <summary>Returns a page of the keys that precede a key in its bucket, in descending order.</summary>
     /// <remarks>
     /// Corrupt records may be skipped, and only an empty page marks the end. The default implementation scans all the

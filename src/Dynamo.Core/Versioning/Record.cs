@@ -266,6 +266,9 @@ public sealed class Record : IEquatable<Record>
         }
     }
 
+    /// <summary>Returns whether the record is deleted, or all its values have expired and it has no intent.</summary>
+    internal bool IsGoneAt(Instant now) => IsDeleted || (Intent is null && LetGo(now).IsDeleted);
+
     /// <summary>Discards the values that had expired at <paramref name="then"/>, or returns this if none had.</summary>
     /// <remarks>They become tombstones, so they still supersede the versions that they replaced.</remarks>
     public Record LetGo(Instant then) => NextExpiry is var next && (next == long.MaxValue || next > then.Microseconds)

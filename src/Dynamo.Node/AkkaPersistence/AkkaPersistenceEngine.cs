@@ -81,6 +81,10 @@ internal sealed class AkkaPersistenceEngine : IStorageEngine, IDiskErrors
         PartitionId partition, string? bucket, Key? after, int limit) =>
         Memory.ScanKeys(partition, bucket, after, limit);
 
+    public IReadOnlyList<(Key Key, bool IsDeleted)> ScanKeys(
+        PartitionId partition, string? bucket, Key? after, int limit, Instant now) =>
+        Memory.ScanKeys(partition, bucket, after, limit, now);
+
     public IReadOnlyList<IndexRow> ScanIndex(IndexRange range, int limit) => Memory.ScanIndex(range, limit);
 
     public IReadOnlyList<IndexRow> ScanIndexDescending(IndexRange range, int limit) => Memory.ScanIndex(range, limit);

@@ -90,13 +90,17 @@ internal sealed partial class MemoryEngine : IStorageEngine
     }
 
     public IReadOnlyList<(Key Key, bool IsDeleted)> ScanKeys(
-        PartitionId partition, string? bucket, Key? after, int limit)
+        PartitionId partition, string? bucket, Key? after, int limit) =>
+        ScanKeys(partition, bucket, after, limit, now: default);
+
+    public IReadOnlyList<(Key Key, bool IsDeleted)> ScanKeys(
+        PartitionId partition, string? bucket, Key? after, int limit, Instant now)
     {
         var range = new KeyRange(bucket, after);
         lock (_lock)
         {
             return Rows(partition) is { } rows
-                ? rows.Table.Page(range, limit).ConvertAll(item => (item.Key, item.Item.IsDeleted))
+                ? rows.Table.Page(range, limit).ConvertAll(item => (item.Key, item.Item.IsGoneAt(now)))
                 : [];
         }
     }
@@ -301,6 +305,9 @@ internal sealed partial class MemoryEngine : IStorageEngine
         public bool IsDeleted { get; private set; }
 
         public ReadOnlySpan<byte> Body => _body.AsSpan(0, Length);
+
+        public bool IsGoneAt(Instant now) =>
+            IsDeleted || (now != default && RecordCodec.LastExpiryOf(Body) <= now.Microseconds);
 
         /// <summary>Returns the record's index terms.</summary>
         public IReadOnlyList<IndexedTerm> Terms() => _isIndexed ? IndexRows.TermsOf(Body) : [];

@@ -212,7 +212,12 @@ internal sealed partial class SimulatedDisk : INodeStore, IRowRebuilder, IRowCac
         return page;
     }
 
-    public IReadOnlyList<(Key Key, bool IsDeleted)> ScanKeys(PartitionId partition, string? bucket, Key? after, int limit)
+    public IReadOnlyList<(Key Key, bool IsDeleted)> ScanKeys(
+        PartitionId partition, string? bucket, Key? after, int limit) =>
+        ScanKeys(partition, bucket, after, limit, now: default);
+
+    public IReadOnlyList<(Key Key, bool IsDeleted)> ScanKeys(
+        PartitionId partition, string? bucket, Key? after, int limit, Instant now)
     {
         ThrowIfUnreadable();
         var page = new List<(Key, bool)>();
@@ -221,7 +226,7 @@ internal sealed partial class SimulatedDisk : INodeStore, IRowRebuilder, IRowCac
             if (page.Count >= limit) break;
             if (bucket is not null && key.Bucket != bucket) continue;
             var read = ReadWithoutFaults(partition, key);
-            if (read.Stored is { } stored) page.Add((key, stored.Record.IsDeleted));
+            if (read.Stored is { } stored) page.Add((key, stored.Record.IsGoneAt(now)));
             else if (read.Status == StoreReadStatus.Corrupt) page.Add((key, false));
         }
 

@@ -26,6 +26,24 @@ public class ListingTests
         Assert.Empty(List(cluster, "c"));
     }
 
+    [Fact]
+    public void A_key_is_listed_until_its_last_value_has_expired()
+    {
+        var cluster = new VirtualCluster(3, settings: SmallPages);
+        var (node, brief) = (cluster.Nodes[0], new PutOptions { Ttl = TimeSpan.FromSeconds(5) });
+        foreach (var key in (Key[])[Key.Of("a", "brief"), Key.Of("a", "mixed"), Key.Of("b", "brief")])
+            cluster.Put(node, key, "brief", options: brief);
+        cluster.Put(node, Key.Of("a", "mixed"), "sibling");
+        cluster.Run(TimeSpan.FromSeconds(3));
+        Assert.Equal(["brief", "mixed"], List(cluster, "a"));
+        Assert.Equal(["a", "b"], List(cluster, null));
+
+        cluster.Run(TimeSpan.FromSeconds(3));
+
+        Assert.Equal(["mixed"], List(cluster, "a"));
+        Assert.Equal(["a"], List(cluster, null));
+    }
+
     [Theory]
     [InlineData(3)]
     [InlineData(5)]

@@ -12,12 +12,15 @@ internal static class KeyLister
     private const int InitialScanRows = 8;
 
     /// <summary>Returns the next page of the requested partitions.</summary>
-    /// <remarks><paramref name="limit"/> (at least 1) bounds the keys returned, and roughly those examined.</remarks>
-    public static ListPageReply Answer(INodeStore store, ListPage page, int limit)
+    /// <remarks>
+    /// <paramref name="limit"/> (at least 1) bounds the keys returned, and roughly those examined. Keys that have
+    /// expired at <paramref name="now"/> are left out.
+    /// </remarks>
+    public static ListPageReply Answer(INodeStore store, ListPage page, int limit, Instant now = default)
     {
         try
         {
-            var reply = HintSurvey.IsSurvey(page) ? HintSurvey.Respond(store, page) : Read(store, page, limit);
+            var reply = HintSurvey.IsSurvey(page) ? HintSurvey.Respond(store, page) : Read(store, page, limit, now);
             return StoreInfo.IsUnfilled(store) ? reply with { IsUnfilled = true } : reply;
         }
         catch (StoreFailedException)
@@ -26,9 +29,9 @@ internal static class KeyLister
         }
     }
 
-    private static ListPageReply Read(INodeStore store, ListPage page, int limit)
+    private static ListPageReply Read(INodeStore store, ListPage page, int limit, Instant now)
     {
-        var builder = new PageBuilder(limit);
+        var builder = new PageBuilder(limit, now);
         var after = page.After;
         for (var i = 0; i < page.Partitions.Length; i++)
         {
@@ -70,7 +73,7 @@ internal static class KeyLister
     {
         while (true)
         {
-            var rows = store.ScanKeys(partition, bucket, after, builder.Limit);
+            var rows = store.ScanKeys(partition, bucket, after, builder.Limit, builder.Now);
             foreach (var (key, isDeleted) in rows)
             {
                 after = key;
@@ -88,14 +91,16 @@ internal static class KeyLister
         for (var scanRows = Math.Min(InitialScanRows, builder.Limit); ;)
         {
             Key? live = null;
-            var rows = store.ScanKeys(partition, bucket, after, scanRows);
+            var rows = store.ScanKeys(partition, bucket, after, scanRows, builder.Now);
             foreach (var (key, isDeleted) in rows)
             {
                 if (live is not null && key.IsRowOf(live)) continue;
                 live = isDeleted ? null : key.Row([]);
                 after = live?.AfterRows() ?? key;
                 // If the key also has a plain value, it is listed through that instead.
-                builder.Visit(key.Row([]), isDeleted || store.Read(partition, key.ToPlain()).Stored is { Record.IsDeleted: false });
+                builder.Visit(
+                    key.Row([]),
+                    isDeleted || store.Read(partition, key.ToPlain()).Stored?.Record.IsGoneAt(builder.Now) == false);
                 if (builder.IsFull) return false;
             }
 
@@ -111,7 +116,7 @@ internal static class KeyLister
         for (var scanRows = Math.Min(InitialScanRows, builder.Limit); ;)
         {
             string? live = null;
-            var rows = store.ScanKeys(partition, null, after, scanRows);
+            var rows = store.ScanKeys(partition, null, after, scanRows, builder.Now);
             foreach (var (key, isDeleted) in rows)
             {
                 // The buckets of a range are contiguous.
@@ -136,12 +141,14 @@ internal static class KeyLister
         }
     }
 
-    private sealed class PageBuilder(int limit)
+    private sealed class PageBuilder(int limit, Instant now)
     {
         private readonly Dictionary<string, Key> _ends = [];
         private int _examined, _bytes;
 
         public int Limit { get; } = limit;
+
+        public Instant Now { get; } = now;
 
         public ImmutableArray<Key>.Builder Keys { get; } = ImmutableArray.CreateBuilder<Key>();
 
@@ -182,10 +189,10 @@ internal sealed class PageReader(NodeId self, INodeStore store, NodeSettings set
 
     public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
-        if (Gate.Admits(from, message, now, effects)) Respond(from, message, effects);
+        if (Gate.Admits(from, message, now, effects)) Respond(from, message, now, effects);
     }
 
-    private void Respond(NodeId from, Message message, Effects effects)
+    private void Respond(NodeId from, Message message, Instant now, Effects effects)
     {
         var groups = new ListedGroups(store, LatestView());
         switch (message)
@@ -202,7 +209,9 @@ internal sealed class PageReader(NodeId self, INodeStore store, NodeSettings set
                 break;
             default:
                 var list = (ListPage)message;
-                var listed = groups.Complete(list, KeyLister.Answer(store, list, settings.ListPageKeys));
+                // A clock that is ahead would hide live keys.
+                var trusted = LatestView() is { Clock.IsTrusted: true } ? now : default;
+                var listed = groups.Complete(list, KeyLister.Answer(store, list, settings.ListPageKeys, trusted));
                 if (IsRaised(list.Bucket) is { } isRaised) listed = listed with { IsUnfilled = isRaised };
                 if (HintSurvey.IsSurvey(list) && !listed.Failed)
                 {
@@ -224,7 +233,7 @@ internal sealed class PageReader(NodeId self, INodeStore store, NodeSettings set
 
     public void OnTime(Instant now, Effects effects)
     {
-        if (Gate.TakeHeld(now, effects) is var (from, held)) Respond(from, held, effects);
+        if (Gate.TakeHeld(now, effects) is var (from, held)) Respond(from, held, now, effects);
     }
 
     // A raised n_val concerns only some buckets. Without one, the store's mark decides.

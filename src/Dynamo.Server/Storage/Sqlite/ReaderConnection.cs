@@ -131,10 +131,14 @@ internal sealed class ReaderConnection(string path, SqliteOptions options, Large
     }
 
     /// <summary>Returns keys in order and whether they are deleted, including those of damaged records.</summary>
-    /// <remarks>Rows with a corrupt key go to <c>corruptKeys</c>, or are returned as well if that is null.</remarks>
-    public IEnumerable<(Key Key, bool Item)> Keys(PartitionId partition, KeyRange range, CorruptKeys? corruptKeys = null) =>
-        ScanRecords(partition, range, corruptKeys)
-            .Select(static at => (at.Key, IsDeleted(at.Row)));
+    /// <remarks>
+    /// Rows with a corrupt key go to <c>corruptKeys</c>, or are returned as well if that is null. Keys that have
+    /// expired at <c>now</c> count as deleted.
+    /// </remarks>
+    public IEnumerable<(Key Key, bool Item)> Keys(
+        PartitionId partition, KeyRange range, CorruptKeys? corruptKeys = null, Instant now = default) =>
+        ScanRecords(partition, range, corruptKeys).Select(at => (at.Key, IsDeleted(at.Row)
+            || (now != default && at.IsIntact && RecordCodec.LastExpiryOf(at.Row.Bytes(6)) <= now.Microseconds)));
 
     /// <summary>Returns the keys of intact rows that precede a key in its bucket, in descending order.</summary>
     /// <remarks>As in an ascending scan, only an intact row can end the range.</remarks>

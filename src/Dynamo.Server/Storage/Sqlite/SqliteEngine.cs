@@ -234,18 +234,22 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner, IRowCach
         Scan(partition, after, limit, metadataOnly: true);
 
     public IReadOnlyList<(Key Key, bool IsDeleted)> ScanKeys(
-        PartitionId partition, string? bucket, Key? after, int limit)
+        PartitionId partition, string? bucket, Key? after, int limit) =>
+        ((INodeStore)this).ScanKeys(partition, bucket, after, limit, now: default);
+
+    IReadOnlyList<(Key Key, bool IsDeleted)> INodeStore.ScanKeys(
+        PartitionId partition, string? bucket, Key? after, int limit, Instant now)
     {
         var range = new KeyRange(bucket, after);
         if (range.IsEmpty) return [];
         var pending = PendingRecords(partition, range);
-        var logged = _memtable.Keys(partition, range, (long)limit + pending.Count);
+        var logged = _memtable.Keys(partition, range, (long)limit + pending.Count, now);
         return ScanRecords((reader, corrupt) => MergedPage.Of<bool, (Key, bool)>(
-            MergedPage.UnionByKey(logged, reader.Keys(partition, range, corrupt)), pending, limit, Merge));
+            MergedPage.UnionByKey(logged, reader.Keys(partition, range, corrupt, now)), pending, limit, Merge));
 
-        static bool Merge(Key key, bool _, bool deleted, Pending? latest, out (Key, bool) result)
+        bool Merge(Key key, bool _, bool deleted, Pending? latest, out (Key, bool) result)
         {
-            result = (key, latest?.Change is StoreChange.PutRecord put ? put.Stored.Record.IsDeleted : deleted);
+            result = (key, latest?.Change is StoreChange.PutRecord put ? put.Stored.Record.IsGoneAt(now) : deleted);
             return latest?.Change is not StoreChange.RemoveRecord;
         }
     }

@@ -43,7 +43,7 @@ internal sealed class LoggedRowTable(PackedList? entries = null)
         MemoryMarshal.Write(entry, new Header(
             id.Partition.Index, (byte)key.BucketUtf8.Length, (ushort)key.Name.Length, (byte)row.Segment.File.Slot,
             (byte)row.Kind, row.Offset, row.BodyBytes, row.Sum, row.Generation, row.Floor, key.Position,
-            row.Reference, row.Tail));
+            row.Reference, row.Tail, row.LastExpiry));
         key.BucketUtf8.CopyTo(entry[HeaderBytes..]);
         key.Name.CopyTo(entry[(HeaderBytes + key.BucketUtf8.Length)..]);
         terms.Bytes.CopyTo(entry[^terms.Bytes.Length..]);
@@ -117,14 +117,14 @@ internal sealed class LoggedRowTable(PackedList? entries = null)
         ref readonly var header = ref MemoryMarshal.AsRef<Header>(entry);
         return new LoggedRow(
             _segments[header.File]!, header.Offset, header.BodyBytes, header.Sum, header.Generation, header.Floor,
-            (RowKind)header.Kind, header.Reference, header.Tail);
+            (RowKind)header.Kind, header.Reference, header.Tail, header.LastExpiry);
     }
 
     // The key's ring position is kept so that a scan need not hash the key again.
     [StructLayout(LayoutKind.Sequential, Pack = 1)]
     private readonly record struct Header(
         int Partition, byte BucketBytes, ushort NameBytes, byte File, byte Kind, int Offset, int BodyBytes, uint Sum,
-        ulong Generation, ulong Floor, Token Position, BackReference Reference, BodyTail Tail);
+        ulong Generation, ulong Floor, Token Position, BackReference Reference, BodyTail Tail, long LastExpiry);
 
     private readonly struct Target(PartitionId partition, Key? key) : PackedList.ITarget
     {

@@ -78,9 +78,9 @@ internal sealed class Memtable
         lock (_lock) return [.. _rowCounts.Keys];
     }
 
-    /// <summary>Returns the first keys of a range, and whether they are deleted.</summary>
-    public List<(Key Key, bool IsDeleted)> Keys(PartitionId partition, KeyRange range, long limit) =>
-        Keys(partition, range, limit, IsDeleted);
+    /// <summary>Returns the first keys of a range, and whether they are deleted or have expired.</summary>
+    public List<(Key Key, bool IsDeleted)> Keys(PartitionId partition, KeyRange range, long limit, Instant now) =>
+        Keys(partition, range, limit, (id, row) => IsDeleted(id, row) || row.LastExpiry <= now.Microseconds);
 
     /// <summary>Returns the first keys of a range as the rows of a scan, whose records are yet to be read.</summary>
     public List<(Key Key, StoredRecord? Stored)> UnreadRows(PartitionId partition, KeyRange range, long limit) =>

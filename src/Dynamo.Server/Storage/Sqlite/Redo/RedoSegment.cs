@@ -90,7 +90,7 @@ internal sealed class RedoSegment(int number, RedoFile file, ulong salt, DataKey
 /// <summary>The location and summary of a record in the redo log. The body itself stays in the file.</summary>
 internal readonly record struct LoggedRow(
     RedoSegment Segment, int Offset, int BodyBytes, uint Sum, ulong Generation, ulong Floor, RowKind Kind,
-    BackReference Reference = default, BodyTail Tail = default)
+    BackReference Reference = default, BodyTail Tail = default, long LastExpiry = long.MaxValue)
 {
     public long Position => RedoSegment.PositionOf(Segment.Number, Offset);
 
@@ -103,7 +103,7 @@ internal readonly record struct LoggedRow(
     public static LoggedRow Of(RedoSegment segment, int offset, PackedRow row, BackReference reference) =>
         new(
             segment, offset, row.Body.Length, ChecksumOf(row.Body), row.Generation, row.Floor, row.Kind, reference,
-            BodyTail.Of(row.Body));
+            BodyTail.Of(row.Body), RecordCodec.LastExpiryOf(row.Body));
 
     /// <summary>Reads the record's bytes; null if they are corrupt.</summary>
     /// <exception cref="SqliteFailure">The file cannot be read.</exception>
