@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using System.Text;
 
 namespace Dynamo.Core.Consensus;
@@ -19,6 +20,16 @@ internal readonly record struct LogShard(string Bucket, LogId Log, int Index)
 
     /// <summary>Returns whether a key of a reserved bucket belongs to a log.</summary>
     public static bool Owns(Key reserved) => reserved.Name is [.., (byte)'/'];
+
+    /// <summary>Returns the head's key and the number of a <see cref="PageKey"/>, or null for another key.</summary>
+    public static (Key Head, long Number)? ParsePage(Key key)
+    {
+        if (!SortedBucket.IsReserved(key.Bucket) || !Owns(key) || key.Name.Count((byte)'.') != 2) return null;
+        var dot = key.Name.LastIndexOf((byte)'.');
+        return long.TryParse(key.Name[(dot + 1)..^1], NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+            ? (Key.Bound(key.Bucket, [.. key.Name[..dot], (byte)'/']), number)
+            : null;
+    }
 
     public Key HeadKey() => Reserved(TypedBucket.TypeOf(Bucket), Name);
 
@@ -62,16 +73,22 @@ internal sealed record LogHead(
     public long Version { get; private init; }
 
     /// <summary>Decodes a head's record. An absent one is that of an empty shard.</summary>
-    public static LogHead Of(LogShard shard, Record record)
+    public static LogHead Of(LogShard shard, Record record) => Of(shard.Bucket, record);
+
+    /// <summary>Returns the <see cref="Purged"/> of a head whose bucket is unknown.</summary>
+    public static long PurgedIn(Record record) => Of(bucket: null, record).Purged;
+
+    private static LogHead Of(string? bucket, Record record)
     {
         if (record.Siblings is not [{ Value: { } value }]) return new LogHead(default, default, 0, false, []);
         var from = new WireReader(value.Body.Span);
         var format = from.Byte();
         var (start, end) = (new LogOffset(from.Signed(), from.Signed()), new LogOffset(from.Signed(), from.Signed()));
         var (purged, isDeleted) = (from.Signed(), from.Bool());
+        if (bucket is null) return new LogHead(start, end, purged, isDeleted, []);
         var uncleared = ImmutableArray.CreateBuilder<(Key, long)>();
         while (from is { Remaining: > 0, Failed: false }
-            && Key.TryIn(shard.Bucket, from.Bytes(Key.MaxNameBytes), out var key))
+            && Key.TryIn(bucket, from.Bytes(Key.MaxNameBytes), out var key))
             uncleared.Add((key, from.Signed()));
         from.End();
         Invariant.Holds(format == Format && !from.Failed, "The head of a shard is well-formed.");

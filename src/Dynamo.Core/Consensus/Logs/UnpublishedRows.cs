@@ -15,6 +15,7 @@ internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
     private readonly Dictionary<LogShard, long> _knownEnds = [];
     private readonly Dictionary<LogShard, Key> _headKeys = [];
     private readonly Func<NodeId, bool> _isSuspect = node.IsSuspect, _isUnresponsive = node.IsUnresponsive;
+    private readonly PageCleanup _pages = new(node);
     private bool _hasReported;
 
     /// <summary>The keys of the rows with pending changes, and of the spill rows.</summary>
@@ -80,6 +81,7 @@ internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
     {
         if (!record.Changes.IsEmpty && !_rows.ContainsKey(key)) Track(group, key, record);
         else if (SpillRow.Is(key) && record.Siblings is [{ IsTombstone: false }]) Cleanup.Add(key);
+        else if (SortedBucket.IsReserved(key.Bucket) && record.Siblings is [{ IsTombstone: false }]) _pages.Track(key);
     }
 
     /// <summary>Notes a row that was written or removed.</summary>

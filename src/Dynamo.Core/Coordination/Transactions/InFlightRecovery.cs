@@ -21,11 +21,18 @@ internal sealed class InFlightRecovery(CoordinatingNode node, RequestOrigin orig
     protected override void Begin()
     {
         if (SpillRow.Is(row.Key)) SpillRemoval.Check(this, row.Key);
+        else if (LogShard.ParsePage(row.Key) is var (head, number)) DeleteIfTrimmed(head, number);
         else if (row.Intent is not { } intent)
             CallWithOwnTimeout(row.Key, ConsistentOperation.ReadVersion, FinishIfIdle);
         else if (intent.RecordKey is null) Resolve(intent, IntentState.Obsolete);
         else CallWithOwnTimeout(intent.RecordKey, ConsistentOperation.Read, record => OnRecord(intent, record));
     }
+
+    private void DeleteIfTrimmed(Key head, long page) => CallWithOwnTimeout(head, ConsistentOperation.Read, read =>
+    {
+        if (read.Failure is null && page < LogHead.PurgedIn(read.Record))
+            CallWithOwnTimeout(row.Key, new ConsistentOperation(OperationKind.Swap), static _ => { });
+    });
 
     // Age alone never discards an intent: the abort and the commit compete for the same version of the record.
     private void OnRecord(Intent intent, CallResult record)

@@ -69,6 +69,34 @@ public class RetentionTests
         Assert.DoesNotContain(page, _log.StoredKeys());
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_recreated_page_is_deleted_although_its_publisher_has_died(bool isLogDeleted)
+    {
+        var (page, publisher) = (_log.FirstShard.PageKey(0), _log.Publisher);
+        var other = _c.Cluster.Nodes.First(node => node != publisher);
+        var held = _log.Drop((from, message) =>
+            from == publisher && message is ConsistentCall && Writes(message, page));
+        _log.Publish(X, "1");
+        _c.Cluster.Deliver(other, other, new PublishChanges(X, _log.Log, _log.Put(X, "2").Version, 0, IsUrgent: true));
+        _c.Run(0.1);
+        Assert.True(_log.Trim(isLogDeleted ? [] : _log.Extent().Ends).IsPurged);
+        _log.Drop((_, message) => Writes(message, _log.FirstShard.HeadKey()));
+        foreach (var (from, to, message) in held) _c.Cluster.Deliver(from, to, message);
+        _c.RunUntil(() => _log.StoredKeys().Contains(page));
+
+        _c.Restart(publisher);
+        _log.DropNothing();
+        _c.Run(10);
+        _log.Publish(X, "3");
+        Assert.Contains(page, _log.StoredKeys());
+        _c.Run(TimeSpan.FromMinutes(100).TotalSeconds);
+
+        Assert.DoesNotContain(page, _log.StoredKeys());
+        Assert.Equal(isLogDeleted ? "" : "x:2>3", _log.DrainedText());
+    }
+
     [Fact]
     public void Each_accepted_loss_has_its_own_generation()
     {
