@@ -64,10 +64,18 @@ internal sealed class DynamoJournal : AsyncWriteJournal
         var keys = new EntityKeys(persistenceId);
         var after = Math.Max(fromSequenceNr, 1) - 1;
         var head = await _writer.HeadIncluding(keys, toSequenceNr).ConfigureAwait(false);
-        // Another incarnation may have saved a snapshot and deleted its events since this recovery loaded an older one.
-        if (_snapshotLoads.Remove(persistenceId) is { } load && load.SequenceNr == after && head.DeletedTo > after
-            && await load.SelectAgain().ConfigureAwait(false) > after)
-            throw EventReader.Overtaken(keys, head.DeletedTo);
+        if (_snapshotLoads.Remove(persistenceId) is { } load && load.SequenceNr == after && head.DeletedTo > after)
+        {
+            // Another incarnation may have saved a snapshot and deleted its events since this recovery loaded one.
+            if (await load.SelectAgain().ConfigureAwait(false) > after)
+                throw EventReader.Overtaken(keys, head.DeletedTo);
+
+            // Akka allows deleting events without a snapshot, so this cannot be a failure.
+            _items.Warn(
+                $"Persistence ID '{persistenceId}' recovers without its events {after + 1} to {head.DeletedTo}, which "
+                + "are deleted and in no snapshot. Unless the application intends that, a restore or copy has lost "
+                + "the snapshot; restore or copy the bucket again.");
+        }
 
         if (max <= 0) return;
         var chunks = _reader.Read(keys, head, after, toSequenceNr, skipsDeleted: false);

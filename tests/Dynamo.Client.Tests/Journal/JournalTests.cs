@@ -1,4 +1,6 @@
+using System.Collections.Concurrent;
 using Akka.Actor;
+using Akka.Event;
 using Akka.Persistence;
 using Dynamo.Persistence;
 using static Dynamo.Client.Tests.Journal.EntityRef;
@@ -284,6 +286,33 @@ public sealed class JournalTests(JournalCluster shared) : IAsyncLifetime
         Assert.Contains("snapshot at 2", await Fails(PersistenceFault.MissingData, _right.Start(_id)));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_recovery_warns_of_deleted_events_that_no_snapshot_replaces(bool hasOlderSnapshot)
+    {
+        await using var app = new Application(shared.Client, "akka.loglevel = WARNING, akka.loggers = []");
+        ConcurrentQueue<string> warnings = [];
+        var listener = app.System.ActorOf(Props.Create(() => new WarningListener(warnings)));
+        app.System.EventStream.Subscribe(listener, typeof(Warning));
+        var entity = await _left.Start(_id);
+        await entity.Persist("a");
+        if (hasOlderSnapshot) await entity.Snapshot();
+        await entity.Persist("b");
+        await entity.Snapshot();
+        await entity.Delete(2);
+        await entity.Persist("c");
+        await app.Recover(_id);
+        await app.Recover(_id, new Recovery(SnapshotSelectionCriteria.None));
+
+        await shared.Client.DeleteAsync(JournalCluster.Bucket, SortedKey.Of(_id, $"snapshot-{2:D19}"));
+        await app.Recover(_id);
+
+        await listener.Ask<ActorIdentity>(new Identify(0), DefaultLimit);
+        var warning = Assert.Single(warnings, text => text.Contains(_id));
+        Assert.Contains($"events {(hasOlderSnapshot ? 2 : 1)} to 2", warning);
+    }
+
     [Fact]
     public async Task A_snapshot_without_a_journal_is_continued_by_one_incarnation()
     {
@@ -343,5 +372,11 @@ public sealed class JournalTests(JournalCluster shared) : IAsyncLifetime
     {
         await _left.DisposeAsync();
         await _right.DisposeAsync();
+    }
+
+    private sealed class WarningListener : ReceiveActor
+    {
+        public WarningListener(ConcurrentQueue<string> warnings) =>
+            Receive<Warning>(warning => warnings.Enqueue($"{warning.Message}"));
     }
 }
