@@ -8,13 +8,13 @@ namespace Dynamo.Persistence;
 
 /// <summary>A pass over all entities of a bucket, which adds the events that the log lacks.</summary>
 /// <remarks>
-/// Queries wait for a log's first pass. Later ones find what a writer has stored without noticing the marker, and end
-/// with the first that finds nothing. Passes may overlap, because each head records what the log has.
+/// Queries wait for a log's first pass. Later ones find what a writer has stored but not logged, and are rare while
+/// they find nothing. Passes may overlap, because each head records what the log has.
 /// </remarks>
 internal sealed class Backfill(ActorSystem system, ItemStore items, EventReader reader, JournalLog log)
 {
-    private const int ParallelEntities = 16, PausePerDuration = 100;
-    private static readonly TimeSpan MinPause = TimeSpan.FromMinutes(1);
+    private const int ParallelEntities = 16, PausePerDuration = 100, IdlePausePerDuration = 1000;
+    private static readonly TimeSpan MinPause = TimeSpan.FromMinutes(1), MinIdlePause = TimeSpan.FromHours(1);
 
     private readonly EventWriter _writer = new(items, reader, log);
     private readonly Lock _gate = new();
@@ -36,7 +36,8 @@ internal sealed class Backfill(ActorSystem system, ItemStore items, EventReader 
                 return _first.Task;
             }
 
-            if (_repeated.IsCompleted && Now >= Math.Max(marker.NextBackfill, _retryAt)) _repeated = Repeat(marker);
+            var dueAt = marker.NextBackfill == LogMarker.Unscheduled ? 0 : marker.NextBackfill;
+            if (_repeated.IsCompleted && Now >= Math.Max(dueAt, _retryAt)) _repeated = Repeat(marker);
             return Task.CompletedTask;
         }
     }
@@ -84,9 +85,13 @@ internal sealed class Backfill(ActorSystem system, ItemStore items, EventReader 
             Interlocked.Increment(ref added);
         }).ConfigureAwait(false);
         await new OrderedBackfill(items, reader, _writer, pages).Run(reserved, cancel).ConfigureAwait(false);
+        await log.Obsolete.Resume().ConfigureAwait(false);
 
-        var pause = Math.Max(MinPause.Ticks, Stopwatch.GetElapsedTime(began).Ticks * PausePerDuration);
-        await Schedule(id, isFirst || added > 0 ? Now + pause : LogMarker.Never).ConfigureAwait(false);
+        var took = Stopwatch.GetElapsedTime(began).Ticks;
+        var pause = isFirst || added > 0
+            ? Math.Max(MinPause.Ticks, took * PausePerDuration)
+            : Math.Max(MinIdlePause.Ticks, took * IdlePausePerDuration);
+        await Schedule(id, Now + pause).ConfigureAwait(false);
         return added;
     }
 

@@ -15,6 +15,9 @@ internal sealed class JournalLog(ItemStore items)
     private ulong _assumed;
     private long _openedAt, _checksResumeAt;
     private (ulong Log, long BeganAt) _drained;
+    private ObsoleteLogs? _obsolete;
+
+    public ObsoleteLogs Obsolete => LazyInitializer.EnsureInitialized(ref _obsolete, () => new(items, this));
 
     /// <summary>Returns the instruction to record a write of the bucket in a log.</summary>
     public static Capture CaptureOf(ulong log, ReadOnlyMemory<byte> note) =>
@@ -47,7 +50,10 @@ internal sealed class JournalLog(ItemStore items)
         if (isSettled) return known;
         try
         {
-            return (await Open(deadline).ConfigureAwait(false))?.Log ?? 0;
+            var current = (await Open(deadline).ConfigureAwait(false))?.Log ?? 0;
+            // Once the marker has been deleted, only the heads name its log.
+            if (head.Log != current) Obsolete.Add(head.Log);
+            return current;
         }
         catch (DynamoPersistenceException fault) when (
             fault.Fault == PersistenceFault.Unavailable && _current is null && !items.Settings.CausalOrder)
@@ -107,6 +113,10 @@ internal sealed class JournalLog(ItemStore items)
     public Task<LogExtent> Trim(ulong log, LogOffset start) =>
         items.ReadLog<LogExtent>(new TrimLogRequest(_bucket, IdOf(log), [start]), items.NewDeadline());
 
+    /// <summary>Ends a log for good, and deletes some of its pages.</summary>
+    public Task<LogExtent> Delete(ulong log) =>
+        items.ReadLog<LogExtent>(new TrimLogRequest(_bucket, IdOf(log), []), items.NewDeadline());
+
     /// <summary>Returns some consecutive pages.</summary>
     public Task<LogSlice> ReadPages(ulong log, long first, int maxPages) => items.ReadLog<LogSlice>(
         new ReadLogRequest(_bucket, IdOf(log), Shard: 0, first, maxPages), items.NewDeadline());
@@ -116,12 +126,6 @@ internal sealed class JournalLog(ItemStore items)
 
     private static LogId IdOf(ulong log) => new(log, Shards: 1);
 
-    private async Task<(long End, long Generation)> ReadEnd(ulong log, bool drains, Deadline deadline)
-    {
-        var extent = await ReadExtent(log, drains, deadline).ConfigureAwait(false);
-        return (extent.Ends[0].Page, extent.Generation);
-    }
-
     private async Task<LogMarker?> ReadOrStart(Deadline deadline)
     {
         while (true)
@@ -130,20 +134,23 @@ internal sealed class JournalLog(ItemStore items)
             if (marker is null ? !items.Settings.GlobalQueries : await IsIntact(marker, deadline).ConfigureAwait(false))
                 return marker;
             var log = LogMarker.NewLog(marker?.Log ?? 0);
-            var (_, generation) = await ReadEnd(log, drains: false, deadline).ConfigureAwait(false);
+            var generation = (await ReadExtent(log, drains: false, deadline).ConfigureAwait(false)).Generation;
             var bytes = new LogMarker(log, generation, NextBackfill: 0).ToBytes();
             var capture = CaptureOf(log, default(EventNote).ToBytes());
             await items.TryReplace(LogMarker.Key, bytes, marker?.Version ?? "", deadline, capture)
                 .ConfigureAwait(false);
+            if (marker is not null && (await ReadMarker(deadline).ConfigureAwait(false))?.Log != marker.Log)
+                Obsolete.Add(marker.Log);
         }
     }
 
-    // The marker's own creation is a log's first entry. A copy of the bucket has the marker, but an empty log.
+    // The marker's own creation is a log's first entry, and trimming keeps a page. A copy of the bucket has the marker,
+    // but a log that is empty or deleted.
     private async Task<bool> IsIntact(LogMarker marker, Deadline deadline)
     {
-        var (end, generation) = await ReadEnd(marker.Log, drains: false, deadline).ConfigureAwait(false);
-        if (end == 0 && generation == marker.Generation)
-            (end, generation) = await ReadEnd(marker.Log, drains: true, deadline).ConfigureAwait(false);
-        return end > 0 && generation == marker.Generation;
+        var extent = await ReadExtent(marker.Log, drains: false, deadline).ConfigureAwait(false);
+        if (extent.Ends[0].Page == 0 && extent.Generation == marker.Generation)
+            extent = await ReadExtent(marker.Log, drains: true, deadline).ConfigureAwait(false);
+        return extent.Ends[0].Page > extent.Starts[0].Page && extent.Generation == marker.Generation;
     }
 }

@@ -11,8 +11,8 @@ internal sealed record LogMarker(ulong Log, long Generation, long NextBackfill)
     /// <summary>The partition key of all items that belong to the log.</summary>
     public const string Partition = "queries";
 
-    /// <summary>The value of <see cref="NextBackfill"/> after the last backfill.</summary>
-    public const long Never = long.MaxValue;
+    /// <summary>The value of <see cref="NextBackfill"/> with which versions up to 0.10.0 end backfills.</summary>
+    public const long Unscheduled = long.MaxValue;
 
     /// <summary>The marker's key. No entity has an item with this sort key.</summary>
     public static readonly string Key = SortedKey.Of(Partition, "log");

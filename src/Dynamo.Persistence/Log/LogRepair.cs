@@ -3,7 +3,7 @@ using Dynamo.Client;
 namespace Dynamo.Persistence;
 
 /// <summary>Checks in the background that the log has the events of the entities that this process uses.</summary>
-/// <remarks>Backfills end, so this finds what a crash or an unavailable marker has left out after the last.</remarks>
+/// <remarks>Backfills are rare, so this finds sooner what a crash or an unavailable marker has left out.</remarks>
 internal sealed class LogRepair(ItemStore items, JournalLog log, Func<EntityKeys, Task> addToLog)
 {
     // All heads that arrive within this time share one read of the marker.

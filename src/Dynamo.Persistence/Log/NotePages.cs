@@ -42,6 +42,8 @@ internal sealed class NotePages(ItemStore items, JournalLog log, LogMarker marke
     {
         var page = QueryOffset.PageAfter(after);
         var slice = await ReadSlice(page, end).ConfigureAwait(false);
+        if (page < slice.Start && (await log.ReadMarker(items.NewDeadline()).ConfigureAwait(false))?.Log != Id)
+            throw Replaced();
         if (page < slice.Start)
             throw new DynamoPersistenceException(
                 PersistenceFault.OffsetTrimmed,

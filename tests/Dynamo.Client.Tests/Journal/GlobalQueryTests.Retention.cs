@@ -10,28 +10,88 @@ namespace Dynamo.Client.Tests.Journal;
 public sealed partial class GlobalQueryTests
 {
     [Fact]
-    public async Task Backfills_end_with_the_first_that_finds_nothing()
+    public async Task Backfills_become_rare_once_one_finds_nothing()
     {
         await using var app = Start(isOn: true);
         await (await app.Start("a")).Persist("r1");
         await All(app);
         Assert.InRange(await ReadNextBackfill(), 2, DateTime.MaxValue.Ticks);
 
+        var began = DateTime.UtcNow;
         await SetNextBackfill(1);
         await All(app);
 
         await Eventually("the backfill has ended", async () => await ReadNextBackfill() != 1);
-        Assert.Equal(long.MaxValue, await ReadNextBackfill());
+        Assert.InRange(await ReadNextBackfill(), began.AddHours(1).Ticks, DateTime.MaxValue.Ticks);
     }
 
     [Fact]
-    public async Task After_the_last_backfill_an_unlogged_entity_is_found_by_its_recovery_or_on_request()
+    public async Task A_log_whose_backfills_an_older_version_has_ended_still_gets_an_unlogged_entity()
+    {
+        await using var old = Start(isOn: false, label: $"{_label}.old");
+        await (await old.Start("a")).Persist("r1");
+        await using var app = Start(isOn: true);
+        Assert.Empty(await All(app));
+        await Copy($"{_label}.old", _label);
+
+        await SetNextBackfill(long.MaxValue);
+
+        await Eventually("the entity is logged", async () => (await All(app)).Count == 1);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_log_is_freed_after_its_marker_is_deleted(bool startsNewLog)
+    {
+        await using var app = Start(isOn: true);
+        // One request deletes at most 32 pages.
+        await AddPages(await app.Start("a"), startsNewLog ? 2 : 33);
+        var (old, marker) = (await ReadLogId(), await Read(Marker));
+
+        await shared.Client.DeleteAsync(Bucket, Marker);
+        await using var next = Start(isOn: startsNewLog);
+        if (startsNewLog) Assert.Equal(2, (await All(next)).Count);
+        else await (await next.Start("a")).Persist("r");
+
+        await Eventually("the old log is freed", () => IsFreed(shared.Client, old));
+        // Another copy of the bucket can bring the marker back.
+        await shared.Client.WriteAsync(Bucket, Marker, marker);
+        await using var later = Start(isOn: true);
+        Assert.Equal(startsNewLog ? 2 : 34, (await All(later)).Count);
+    }
+
+    [Fact]
+    public async Task A_backfill_frees_a_log_whose_removal_was_interrupted()
+    {
+        await using var app = Start(isOn: true);
+        await AddPages(await app.Start("a"), 1);
+        var old = await ReadLogId();
+        await shared.Client.DeleteAsync(Bucket, Marker);
+        await using var crashing = Start(isOn: true);
+        var crashed = new TaskCompletionSource();
+        crashing.InterceptWrite("/obsolete-", async send =>
+        {
+            await send();
+            crashed.SetResult();
+            return await new TaskCompletionSource<ConditionalResult>().Task;
+        });
+        await (await crashing.Start("a")).Persist("r");
+        await crashed.Task.WaitAsync(DefaultLimit);
+
+        Assert.Equal(2, (await All(app)).Count);
+
+        await Eventually("the old log is freed", () => IsFreed(shared.Client, old));
+    }
+
+    [Fact]
+    public async Task Between_backfills_an_unlogged_entity_is_found_by_its_recovery_or_on_request()
     {
         await using var old = Start(isOn: false, label: $"{_label}.old");
         foreach (var id in (string[])["a", "b"]) await (await old.Start(id)).Persist("r1");
         await using var app = Start(isOn: true);
         Assert.Empty(await All(app));
-        await SetNextBackfill(long.MaxValue);
+        await SetNextBackfill(DateTime.MaxValue.Ticks);
         await Copy($"{_label}.old", _label);
 
         await using var writer = Start(isOn: false);
@@ -143,6 +203,12 @@ public sealed partial class GlobalQueryTests
     {
         var drain = new LogExtentRequest(Key.Of(Bucket, Marker).Bucket, await ReadLogId(), Drains: true);
         return await shared.Client.ReadLog<LogExtent>(drain with { Timeout = DefaultLimit });
+    }
+
+    private async Task<bool> IsFreed(DynamoClient client, LogId log)
+    {
+        var read = new LogExtentRequest(Key.Of(Bucket, Marker).Bucket, log, Drains: false) { Timeout = DefaultLimit };
+        return await client.ReadLog<LogExtent>(read) is { IsPurged: true, Bytes: 0, Ends: [{ Page: > 0 }] };
     }
 
     private async Task<LogId> ReadLogId() => new(BitConverter.ToUInt64(await Read(Marker), 1), Shards: 1);

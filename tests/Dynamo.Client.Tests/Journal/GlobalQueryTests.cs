@@ -197,6 +197,7 @@ public sealed partial class GlobalQueryTests(JournalCluster shared)
         await entity.Persist("r1", "r2");
         var (seen, live) = Follow(app);
         await Eventually(() => seen.Count == 2);
+        var old = new LogId(BitConverter.ToUInt64((await client.ReadAsync<byte[]>(Bucket, Marker))!, 1), Shards: 1);
 
         foreach (var node in (string[])["node2", "node3"]) cluster.Kill(node);
         foreach (var node in (string[])["node2", "node3"]) cluster.Restart(node, wipe: true);
@@ -210,6 +211,7 @@ public sealed partial class GlobalQueryTests(JournalCluster shared)
         Assert.Equal(recovered.Events, (await All(app)).Select(static e => e.Event));
         await (await app.Start("a")).Persist("r3");
         Assert.Equal([.. recovered.Events, "r3"], (await All(app)).Select(static e => e.Event));
+        await Eventually("the old log is freed", () => IsFreed(client, old));
     }
 
     [Fact]
