@@ -103,6 +103,7 @@ public sealed class ActorApiTests(ActorApiCluster cluster) : IClassFixture<Actor
         var sibling = await cluster.Ask(route, put);
         Assert.IsType<Stored>(sibling.Outcome);
         Assert.True(sibling is { Siblings.IsEmpty: true, Context.IsEmpty: true });
+        Assert.Contains("too large", Assert.Throws<InvalidOperationException>(() => sibling.Value).Message);
         Assert.IsType<TooLarge>((await cluster.Ask(route, new Get(put.Key))).Outcome);
         Assert.Equal(2, (await cluster.Ask(Route.ClientActor, new Get(put.Key))).Siblings.Length);
     }

@@ -43,10 +43,14 @@ public sealed record DynamoReply(DynamoCommand Command, Outcome Outcome) : INoSe
 
     /// <summary>The value, merged if there are several siblings; null if the reply contains none.</summary>
     /// <exception cref="InvalidOperationException">
-    /// The command failed, or there are several siblings and no <see cref="Resolver"/>.
+    /// The command failed, its body was too large for the reply, or there are several siblings and no
+    /// <see cref="Resolver"/>.
     /// </exception>
     public Value? Value => Siblings switch
     {
+        [] when IsBodyOmitted => throw new InvalidOperationException(
+            $"{Command.Key} was written, but its body is too large for an Akka.Remote frame. Read it with "
+            + "DynamoClient."),
         [] => IsSuccess ? null : throw Failure(),
         [var only] => only.Value,
         var siblings when Resolver is { } merge => merge(Command.Key, siblings),
@@ -73,6 +77,10 @@ public sealed record DynamoReply(DynamoCommand Command, Outcome Outcome) : INoSe
         Committed or KeySnapshot => throw new InvalidOperationException("Each key has its own context in the Outcome."),
         _ => throw Failure(),
     };
+
+    // A put that is stored has a context, unless the serializer has dropped that along with the body.
+    private bool IsBodyOmitted => Outcome is Stored { Context.IsEmpty: true }
+        && Command is Put { Options.ReturnBody: true } or Put { Rejection: not null };
 
     // Omits the tag, which may be any object, and does not run the merge function, which may throw.
     object IJsonView.ToJsonView() => new
