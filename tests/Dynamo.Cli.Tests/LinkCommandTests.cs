@@ -37,6 +37,19 @@ public sealed class LinkCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Clusters_that_disagree_on_a_plus_in_keys_are_not_linked()
+    {
+        await Task.WhenAll(_local.WhenReplicated(), _remote.WhenReplicated());
+        Assert.Equal(0, (await Run("settings", "set", "plus_in_keys=literal")).ExitCode);
+
+        var run = await Run("link", "add", "fra", _remote["node1"].Url);
+
+        Assert.Equal(1, run.ExitCode);
+        Assert.Contains("plus_in_keys is literal here and blank in fra", run.Error);
+        Assert.Null(JsonNode.Parse((await Run("link", "--json")).Text)!["link"]);
+    }
+
+    [Fact]
     public async Task A_link_is_added_shown_paused_and_removed_from_one_side()
     {
         Assert.Equal("The cluster shop is not linked with another one. See 'dynamo link add --help'.\n", (await Run("link")).Text);

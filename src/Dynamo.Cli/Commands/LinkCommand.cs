@@ -42,8 +42,8 @@ internal static class LinkCommand
         them. With TLS, each cluster must trust the other's certificates, and all certificates must have the same first
         DNS name. See docs/operations/cross-cluster-replication.md.
 
-        The clusters must have different names, the same number of partitions and the same bucket types, and each bucket
-        must have the same n_val, allow_mult and last_write_wins. Both keep their data; keys in both are merged.
+        The clusters must have different names, and the same number of partitions, bucket types and plus_in_keys. Each
+        bucket must have the same n_val, allow_mult and last_write_wins. Both keep their data; keys in both are merged.
 
         DynamoDB tables, consistent bucket types and buckets with replicate=false are not replicated. The command lists
         those of both clusters.
@@ -111,6 +111,10 @@ internal static class LinkCommand
             var remoteSide = await remote.ReadSide(remoteAccess.CommandPrefix(parse, parse.GetValue(address)), cancel);
             if (LinkCompatibility.Differences(localSide, linkName, remoteSide).ToList() is { Count: > 0 } differences)
                 throw Failure(string.Join('\n', differences));
+            if ((await local.ReadPlusInKeys(cancel), await remote.ReadPlusInKeys(cancel)) is ({ } here, { } there)
+                && here != there)
+                throw Failure($"plus_in_keys is {here} here and {there} in {linkName}, so a + in a URL would name "
+                    + "different keys. Make them the same with 'dynamo settings set'.");
 
             var unreplicated = (await local.ReadUnreplicated(cancel), await remote.ReadUnreplicated(cancel));
             var id = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8));

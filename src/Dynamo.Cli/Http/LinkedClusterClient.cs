@@ -92,6 +92,13 @@ internal sealed class LinkedClusterClient(NodeClient node, NodeAccess? access) :
         }
     }
 
+    /// <summary>Reads the cluster's <c>plus_in_keys</c>; null if a new cluster has yet to agree on it.</summary>
+    public async Task<string?> ReadPlusInKeys(CancellationToken cancel)
+    {
+        var plus = (string?)(await node.Json("/admin/settings", cancel))["plus_in_keys"];
+        return plus == "undecided" ? null : plus;
+    }
+
     /// <summary>Lists the data that a link does not replicate from a cluster that has been queried.</summary>
     public Task<UnreplicatedData> ReadUnreplicated(CancellationToken cancel) =>
         UnreplicatedData.Read(node, Cluster, cancel);
