@@ -247,6 +247,7 @@ internal sealed class EmbeddedNode : IDisposable
                 _store.Enqueue(write.Changes, static _ => { }, _failedTransactionsAtStep);
         Backups.Dispose();
         _backup?.Dispose();
+        Telemetry.Audit.Flush();
         Telemetry.Say(new NodeEvent(
             EventLevel.Info, EventNames.NodeStopped, "dynamo.node", $"{Self} has stopped.", ("node", Self), ("in_order", graceful)));
         Telemetry.Dispose();

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Globalization;
 using System.Text;
 using Dynamo.Embedded;
 using Dynamo.Riak;
@@ -81,6 +82,20 @@ public sealed class AuditTests : IAsyncLifetime
         await Expect("admin_action node=node1 api=protobuf action=SetBucket target=carts outcome=ok caller=token:ops");
 
         static RpbAuthReq Login(string name) => new() { User = Empty, Password = CopyFromUtf8($"secret-{name}") };
+    }
+
+    [Fact]
+    public async Task Repetitions_are_logged_when_the_node_stops()
+    {
+        await using (var server = await DynamoHttp.StartAsync(_cluster["node1"].Port, Options))
+        {
+            using var http = new HttpClient();
+            for (var i = 0; i < 3; i++) (await http.GetAsync($"{server.Url}/buckets/b/props")).Dispose();
+        }
+
+        await _cluster.DisposeAsync();
+
+        Assert.Equal(3, _log.Sum(static line => int.Parse(line.Split("times=")[1][..1], CultureInfo.InvariantCulture)));
     }
 
     private async Task<string> Expect(string part)

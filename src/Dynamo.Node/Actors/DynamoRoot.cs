@@ -104,6 +104,7 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
     {
         _wiring.Watches.Seal();
         (Context.System.Serialization.FindSerializerForType(typeof(Watch)) as DeathWatchSerializer)?.NotifyWatchers();
+        _wiring.Telemetry.Audit.Flush();
         _wiring.Log(
             EventLevel.Info, EventNames.NodeStopped, "dynamo.node", $"{_wiring.Self} has stopped.",
             ("in_order", !NodeFailure.Of(Context.System).IsCompleted));

@@ -51,12 +51,17 @@ internal sealed class AuditLog(string node, TimeProvider time, Action<NodeEvent>
     }
 
     /// <summary>Logs the counts of repetitions if a minute has passed. Call every second.</summary>
-    public void Advance()
+    public void Advance() => FlushAfter(Period);
+
+    /// <summary>Logs the counts of repetitions now. Call when the node stops.</summary>
+    public void Flush() => FlushAfter(TimeSpan.MinValue);
+
+    private void FlushAfter(TimeSpan period)
     {
         List<(AuditEntry Last, long Times)> actions, denials;
         lock (_lock)
         {
-            if (time.GetElapsedTime(_startedAt) < Period) return;
+            if (time.GetElapsedTime(_startedAt) < period) return;
             _startedAt = time.GetTimestamp();
             actions = [.. _actions.Values.Where(static repeated => repeated.Times > 0)];
             denials = [.. _denials.Values.Where(static repeated => repeated.Times > 0)];
