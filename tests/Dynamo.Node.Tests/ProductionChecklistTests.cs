@@ -26,4 +26,16 @@ public class ProductionChecklistTests
         Assert.StartsWith("warn ", Assert.Single(findings["configuration"]));
         Assert.StartsWith("ok ", Assert.Single(findings["storage"]));
     }
+
+    [Fact]
+    public async Task The_doctor_names_a_node_that_does_not_sync_to_disk()
+    {
+        await using var node = await TableNode.Start("dynamo.storage.sync=process");
+
+        var run = await ProgramRun.Of(ProgramRun.Cli, ["doctor", "--production", "--json", "--url", node.Node.Url]);
+
+        var storage = JsonNode.Parse(run.Output)!.AsArray().Single(static found => $"{found!["what"]}" == "storage")!;
+        Assert.Equal("warn", $"{storage["level"]}");
+        Assert.Contains("dynamo.storage.sync", $"{storage["advice"]}");
+    }
 }

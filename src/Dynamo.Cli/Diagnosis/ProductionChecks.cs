@@ -27,6 +27,16 @@ internal static class ProductionChecks
 
         var engines = members.ToLookup(
             member => reports.FirstOrDefault(node => node.Name == member.Name)?.Storage?.Engine, static m => m.Name);
+        List<string> unsynced =
+            [.. reports.Where(static node => node.Storage is { Unsynced: true }).Select(static node => node.Name!)];
+        if (unsynced.Count > 0 && !engines.Contains("memory"))
+        {
+            yield return NoneLacks(
+                "storage", "syncing to disk", "node", unsynced,
+                "A power failure can lose acknowledged writes. Remove dynamo.storage.sync = process.");
+            yield break;
+        }
+
         yield return engines.Contains(null) && !engines.Contains("memory")
             ? Finding.Warn(
                 "storage", $"These nodes have not reported their engine: {string.Join(", ", engines[null])}.",

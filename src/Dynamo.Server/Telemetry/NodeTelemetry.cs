@@ -104,6 +104,9 @@ internal sealed class NodeTelemetry : IDisposable
     /// <summary>The store's error or stall, or null if it works.</summary>
     internal string? StorageError => _stall ?? _store.Error;
 
+    /// <summary>Whether the store's writes survive a power failure.</summary>
+    internal bool IsStoreSynced => _store.UnsyncedSetting is null;
+
     internal SerialStages Stages { get; } = new();
 
     /// <summary>The cluster's DynamoDB tables.</summary>

@@ -95,7 +95,8 @@ internal sealed record NodeReport
 
 internal sealed record StorageReport(
     string? Engine, string? Error, long? DiskFreeBytes = null, long? DiskBytes = null, long? ReusableBytes = null,
-    bool? ReserveReached = null, string? EncryptionKeyId = null, string? EncryptionWarning = null);
+    bool? ReserveReached = null, string? EncryptionKeyId = null, string? EncryptionWarning = null,
+    bool? Unsynced = null);
 
 internal sealed record ChangeLogReport(long PendingKeys, double LagSeconds);
 
