@@ -180,6 +180,53 @@ public sealed class ReindexTests : IDisposable
         }
     }
 
+    [Fact]
+    public void Terms_that_are_staged_during_a_merge_survive_its_end_and_a_restart()
+    {
+        const int Items = MergeSchedule.RowsPerStep + 1;
+        using (var engine = Open(NeverMerges)) Backfill(engine, Items, payloadBytes: 10, indexes: [2]);
+
+        // The new term is behind the merge, and the removal of the old one in a table that the merge has finished.
+        var (staged, options) = (new StagedTerms { IsAllowed = true }, NeverMerges);
+        var change = Write(0, 10, [1], isReindexed: true);
+        using (var writer = new WriterConnection(
+            _folder.Database, options, new RowCache(0), new Memtable(), staged, static () => 0))
+        {
+            IndexWriter.Recover(writer, staged);
+            Commit(writer.MergeStagedTerms);
+            Commit(() => writer.Apply(change));
+            while (staged.Merge is not null) Commit(writer.MergeStagedTerms);
+
+            void Commit(Action work)
+            {
+                writer.Begin();
+                work();
+                writer.Commit();
+            }
+        }
+
+        Assert.Equal(2, Number("SELECT COUNT(*) FROM staged"));
+        using (var engine = Open(options)) Check(engine);
+        MergeAll();
+        Assert.Equal(Items, Number("SELECT COUNT(*) FROM term"));
+    }
+
+    [Theory]
+    [InlineData(false, 16, 5)]
+    [InlineData(true, 16, 45)]
+    [InlineData(true, 20, 22)]
+    [InlineData(true, 24, 5)]
+    public void A_merge_yields_to_writes_unless_it_falls_behind(bool isWriting, int kibibytes, long pause)
+    {
+        var staged = new StagedTerms();
+        var change = new StagedChange(new RecordRow(P0, ItemKey(0)), Term(1, 0), TermState.ToAdd);
+        while (staged.Bytes < kibibytes << 10) staged.Apply([change]);
+        var schedule = new MergeSchedule(staged, _folder.Options with { MaxStagedBytes = 16 << 10 }, openedAt: 0);
+        if (isWriting) schedule.OnWrite(100);
+        schedule.OnStep(began: 100, now: 105, succeeded: true);
+        Assert.InRange(schedule.NextStep(105)!.Value - 105, pause - 1, pause);
+    }
+
     [Theory]
     [InlineData(1, 1)]
     [InlineData(2, 2_000)]

@@ -41,9 +41,14 @@ internal sealed class PackedTermTable
         }
     }
 
-    /// <summary>Returns all index rows in order, without their fields.</summary>
-    public IEnumerable<(RecordRow Id, byte[] Term)> All() =>
-        _entries.From(default).Select(at => (RowOf(_entries[at]), Entry.Of(_entries[at]).Term.ToArray()));
+    /// <summary>Returns the index rows from a position on, or all for null, in order and without fields.</summary>
+    public IEnumerable<(RecordRow Id, byte[] Term)> From(byte[] field, (RecordRow Id, byte[] Term)? start)
+    {
+        PackedList.Place first = default;
+        if (start is var ((partition, key), term))
+            _ = _entries.Seek(new Entry(key.BucketUtf8, field, term, key.Name, partition.Index), out first);
+        return _entries.From(first).Select(at => (RowOf(_entries[at]), Entry.Of(_entries[at]).Term.ToArray()));
+    }
 
     /// <summary>Adds or removes an index row, and returns whether that has changed the set.</summary>
     public bool Set(RecordRow id, string name, ReadOnlySpan<byte> term, bool isPresent)

@@ -25,7 +25,6 @@ internal sealed class TransactionRunner : IDisposable
     private readonly WatermarkFile _watermark;
     private readonly FlushSchedule _schedule;
     private readonly FlushReserve _reserve;
-    private readonly StagedTerms _staged;
     private readonly MergeSchedule _merges;
     private readonly List<StoreChange> _changes = [];
     private WriterConnection? _connection;
@@ -44,7 +43,6 @@ internal sealed class TransactionRunner : IDisposable
         _totals = totals;
         _cache = cache;
         _connect = () => new WriterConnection(path, options, cache, memtable, staged, nextLargeId);
-        _staged = staged;
         _merges = new MergeSchedule(staged, options, Now);
         _commitChanges = CommitChanges;
         _connection = _connect();
@@ -114,6 +112,7 @@ internal sealed class TransactionRunner : IDisposable
                 if (!overlay.IsOverwritten(change, write.Number, last)) _changes.Add(change);
         _unsavedCommits++;
         _schedule.OnWrite(Now);
+        _merges.OnWrite(Now);
         LeaveRoomForFlush();
         var error = Attempt(_commitChanges, _options.BeforeTransaction);
         if (error is null) RecentCommits.Add(_changes);
@@ -220,7 +219,6 @@ internal sealed class TransactionRunner : IDisposable
     private void MergeStep()
     {
         var began = Now;
-        _staged.IsMerging = true;
         _mergeError = Attempt(Merge, _options.BeforeFlush);
         _merges.OnStep(began, Now, succeeded: _mergeError is null);
 

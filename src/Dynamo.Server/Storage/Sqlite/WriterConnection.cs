@@ -37,7 +37,7 @@ internal sealed class WriterConnection : Connection
         _nextLargeId = nextLargeId;
         _bodies = new LargeBodies(this);
         _staged = staged;
-        _index = new IndexWriter(this, staged, () => RaiseFormat(Schema.ReindexedVersion));
+        _index = new IndexWriter(this, staged, 2 * options.MaxStagedBytes, () => RaiseFormat(Schema.ReindexedVersion));
         try
         {
             // Automatic checkpoints are off: Checkpointer runs them on its own thread, so that no put waits.

@@ -5,13 +5,14 @@ namespace Dynamo.Storage;
 
 /// <summary>Changes index rows in the writer's transactions, at once or through <see cref="StagedTerms"/>.</summary>
 /// <remarks>
-/// The table <c>staged</c> is a log of the changes since the last complete merge. It also has those that went straight
-/// to the index meanwhile, or a restart would undo them with an earlier one.
+/// The table <c>staged</c> is a log of the changes since the last complete merge began. It also has those that went
+/// straight to the index meanwhile, or a restart would undo them with an earlier one.
 /// </remarks>
 /// <param name="connection">The writer's connection.</param>
 /// <param name="staged">The store's staged changes.</param>
+/// <param name="maxBytes">The size of the log above which nothing is staged, because merges are too slow.</param>
 /// <param name="raiseFormat">Raises the database to <see cref="Schema.ReindexedVersion"/>.</param>
-internal sealed class IndexWriter(Connection connection, StagedTerms staged, Action raiseFormat)
+internal sealed class IndexWriter(Connection connection, StagedTerms staged, long maxBytes, Action raiseFormat)
 {
     public const string Table = "CREATE TABLE staged (id INTEGER PRIMARY KEY, b BLOB NOT NULL, t BLOB NOT NULL, "
         + "n BLOB NOT NULL, p INTEGER NOT NULL, state INTEGER NOT NULL)";
@@ -19,7 +20,7 @@ internal sealed class IndexWriter(Connection connection, StagedTerms staged, Act
     private readonly IndexTable _table = new(connection);
     private readonly List<StagedChange> _uncommitted = [];
     private Statement? _append;
-    private bool _endsMerge;
+    private TermMerge? _merge;
 
     /// <summary>Stages the changes that the previous run has not merged, and possibly some that it has.</summary>
     public static void Recover(Connection connection, StagedTerms staged)
@@ -46,7 +47,7 @@ internal sealed class IndexWriter(Connection connection, StagedTerms staged, Act
         foreach (var (term, isNew) in TermChanges.Between(before, after))
         {
             // A merge would read the pages of a cold index one by one, whereas a flush prefetches them.
-            if (term.Field == IndexedValue.Field && staged is { IsAllowed: true, IsMerging: false }
+            if (term.Field == IndexedValue.Field && staged.IsAllowed && staged.Bytes < maxBytes
                 && (isReindexed || (isNew && !staged.IsStoreCold())))
                 Append(new StagedChange(id, term.Term, isNew ? TermState.ToAdd : TermState.ToRemove));
             else Write(id, term, isNew);
@@ -62,35 +63,38 @@ internal sealed class IndexWriter(Connection connection, StagedTerms staged, Act
     /// <inheritdoc cref="IndexTable.Remove"/>
     public void Remove(OrphanedTerm row) => _table.Remove(row);
 
-    /// <summary>Moves the first staged changes to the index, up to a number of rows or for a time.</summary>
+    /// <summary>Moves the next staged changes to the index, up to a number of rows or for a time.</summary>
+    /// <remarks>It needs a transaction of its own.</remarks>
     public void Merge(int maxRows, TimeSpan maxTime)
     {
         var began = Stopwatch.GetTimestamp();
-        foreach (var change in staged.All())
+        var merge = staged.Merge ?? new TermMerge(connection.Number("SELECT MAX(id) FROM staged"), staged.Bytes);
+        foreach (var change in staged.From(merge.Position))
         {
-            if (_uncommitted.Count == maxRows || (_uncommitted.Count > 0 && Stopwatch.GetElapsedTime(began) > maxTime))
-                return;
             _table.Write(change.Id, IndexedValue.Field, change.Term, isNew: change.State == TermState.ToAdd);
-            _uncommitted.Add(change with { State = TermState.Written });
+            _uncommitted.Add(change);
+            if (_uncommitted.Count < maxRows && Stopwatch.GetElapsedTime(began) < maxTime) continue;
+            _merge = merge with { Position = change };
+            return;
         }
 
-        connection.Execute("DELETE FROM staged");
-        _endsMerge = true;
+        connection.Execute(FormattableString.Invariant($"DELETE FROM staged WHERE id <= {merge.LastId}"));
+        _merge = merge with { IsComplete = true };
     }
 
     /// <summary>Shows the transaction's changes to readers.</summary>
     public void OnCommitted()
     {
-        if (_uncommitted.Count > 0) staged.Apply(CollectionsMarshal.AsSpan(_uncommitted));
-        if (_endsMerge) staged.OnMerged();
+        if (_merge is not null) staged.OnMerged(CollectionsMarshal.AsSpan(_uncommitted), _merge);
+        else if (_uncommitted.Count > 0) staged.Apply(CollectionsMarshal.AsSpan(_uncommitted));
         _uncommitted.Clear();
-        _endsMerge = false;
+        _merge = null;
     }
 
     public void OnRolledBack()
     {
         _uncommitted.Clear();
-        _endsMerge = false;
+        _merge = null;
         _table.ClearFieldCache();
     }
 

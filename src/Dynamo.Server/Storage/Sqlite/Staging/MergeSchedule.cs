@@ -8,7 +8,9 @@ internal sealed class MergeSchedule(StagedTerms staged, SqliteOptions options, l
     /// <summary>The time limit of a step. Commits wait for it, and each row can cost a disk read.</summary>
     public static readonly TimeSpan StepTime = TimeSpan.FromMilliseconds(5);
 
-    private long _knownBytes = staged.Bytes, _grownAt = openedAt, _pausedUntil;
+    private const int BusyPauseFactor = 9, BusyMilliseconds = 1000;
+
+    private long _knownBytes = staged.Bytes, _grownAt = openedAt, _pausedUntil, _busyUntil;
 
     /// <summary>Returns the time of the next step, or null if nothing is staged.</summary>
     public long? NextStep(long now)
@@ -16,11 +18,18 @@ internal sealed class MergeSchedule(StagedTerms staged, SqliteOptions options, l
         if (staged.Bytes > _knownBytes) _grownAt = now;
         _knownBytes = staged.Bytes;
         return _knownBytes == 0 ? null
-            : staged.IsMerging || _knownBytes >= options.MaxStagedBytes ? _pausedUntil
-            : _grownAt + (long)options.FlushAfterIdle.TotalMilliseconds;
+            : staged.Merge is not null || _knownBytes >= options.MaxStagedBytes ? _pausedUntil
+            : Math.Max(_pausedUntil, _grownAt + (long)options.FlushAfterIdle.TotalMilliseconds);
     }
 
-    /// <summary>Leaves the disk to others for as long as a step has taken.</summary>
-    public void OnStep(long began, long now, bool succeeded) =>
-        _pausedUntil = now + (succeeded ? now - began : (long)options.RetryInterval.TotalMilliseconds);
+    public void OnWrite(long now) => _busyUntil = now + BusyMilliseconds;
+
+    /// <summary>Pauses for at least as long as a step has taken, and longer while others write.</summary>
+    /// <remarks>The pause shrinks as the log grows by another half, so that a merge keeps up with a backfill.</remarks>
+    public void OnStep(long began, long now, bool succeeded)
+    {
+        var room = now < _busyUntil ? 3 - (2.0 * staged.Bytes / options.MaxStagedBytes) : 0;
+        var pause = (now - began) * Math.Clamp(room * BusyPauseFactor, 1, BusyPauseFactor);
+        _pausedUntil = now + (long)(succeeded ? pause : options.RetryInterval.TotalMilliseconds);
+    }
 }

@@ -25,11 +25,11 @@ internal sealed class StagedTerms
     /// <summary>Returns whether recent reads have waited for the disk.</summary>
     public Func<bool> IsStoreCold { get; init; } = static () => false;
 
-    /// <summary>The size of all changes since the last complete merge, which bounds their memory.</summary>
+    /// <summary>The size of all changes in the log, which bounds their memory.</summary>
     public long Bytes => Volatile.Read(ref _bytes);
 
-    /// <summary>Whether a merge has begun. Nothing is staged until it has taken every change.</summary>
-    public bool IsMerging { get; set; }
+    /// <summary>The merge in progress, or null.</summary>
+    public TermMerge? Merge { get; private set; }
 
     /// <summary>Applies the changes of a committed transaction, in order.</summary>
     public void Apply(ReadOnlySpan<StagedChange> changes)
@@ -45,17 +45,28 @@ internal sealed class StagedTerms
         }
     }
 
-    /// <summary>Ends a merge that has taken every change.</summary>
-    public void OnMerged()
+    /// <summary>Forgets the changes that a committed step of a merge has written.</summary>
+    public void OnMerged(ReadOnlySpan<StagedChange> changes, TermMerge merge)
     {
-        Volatile.Write(ref _bytes, 0);
-        IsMerging = false;
+        lock (_lock)
+        {
+            foreach (var (id, term, state) in changes)
+                (state == TermState.ToAdd ? _additions : _removals).Set(id, IndexedValue.Field, term, isPresent: false);
+            if (merge.IsComplete) _bytes -= merge.Bytes;
+            Merge = merge.IsComplete ? null : merge;
+        }
     }
 
-    /// <summary>Returns the removals and then the additions, each in order. Only the writer may call it.</summary>
-    public IEnumerable<StagedChange> All() =>
-        _removals.All().Select(static row => new StagedChange(row.Id, row.Term, TermState.ToRemove))
-            .Concat(_additions.All().Select(static row => new StagedChange(row.Id, row.Term, TermState.ToAdd)));
+    /// <summary>Returns the removals and then the additions in order, from a position. Only for the writer.</summary>
+    public IEnumerable<StagedChange> From(StagedChange? position)
+    {
+        var additions = Read(_additions, TermState.ToAdd);
+        return position?.State == TermState.ToAdd ? additions : Read(_removals, TermState.ToRemove).Concat(additions);
+
+        IEnumerable<StagedChange> Read(PackedTermTable table, TermState state) => table
+            .From(Field, position is { } last && last.State == state ? (last.Id, last.Term) : null)
+            .Select(row => new StagedChange(row.Id, row.Term, state));
+    }
 
     /// <summary>Returns the first additions in a range, except for those of the records that are replaced.</summary>
     /// <remarks>
@@ -68,6 +79,17 @@ internal sealed class StagedTerms
         if (Bytes == 0 || range.Field != IndexedValue.Field) return [];
         lock (_lock) return [.. _additions.Scan(bucket, Field, range).Where(row => !isReplaced(row.Id)).Take(limit)];
     }
+}
+
+/// <summary>One pass over the staged changes. Those that arrive behind its position wait for the next.</summary>
+/// <param name="LastId">The last row of the log when it began. Each row up to that one is merged or superseded.</param>
+/// <param name="Bytes">The size of those rows.</param>
+internal sealed record TermMerge(long LastId, long Bytes)
+{
+    /// <summary>The last change that it has written, or null.</summary>
+    public StagedChange? Position { get; init; }
+
+    public bool IsComplete { get; init; }
 }
 
 /// <summary>The new state of a record's index row for one term.</summary>
