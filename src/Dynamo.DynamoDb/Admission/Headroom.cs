@@ -27,6 +27,8 @@ internal sealed class Headroom(TimeProvider time, TimeSpan target)
     private long _windowStart = time.GetTimestamp();
     private int _requests, _delayed;
     private double _share = 1;
+    private TimeSpan _pausedUntil;
+    private bool _hasWorked;
 
     /// <summary>The share, from 0.05 to 1.</summary>
     public double Share => Volatile.Read(ref _share);
@@ -41,8 +43,10 @@ internal sealed class Headroom(TimeProvider time, TimeSpan target)
         lock (_lock)
         {
             var share = Math.Max(minShare, isBackingUp ? _share * ShareBesideBackup : _share);
-            return share >= 1 ? TimeSpan.Zero
-                : _budget.PauseAfter(page, share * workers, time.GetElapsedTime(_createdAt));
+            var now = time.GetElapsedTime(_createdAt);
+            var pause = share >= 1 ? TimeSpan.Zero : _budget.PauseAfter(page, share * workers, now);
+            (_pausedUntil, _hasWorked) = (now + pause, true);
+            return pause;
         }
     }
 
@@ -54,7 +58,11 @@ internal sealed class Headroom(TimeProvider time, TimeSpan target)
             _requests++;
             if (took > target) _delayed++;
             if (time.GetElapsedTime(_windowStart) < Window) return;
-            _share = Math.Clamp(_delayed > _requests * MaxDelayed ? _share / 2 : _share + Step, Floor, 1);
+
+            // Requests that are fast while the jobs pause prove nothing. The jobs would all resume at the full share.
+            var step = _hasWorked || time.GetElapsedTime(_createdAt) >= _pausedUntil ? Step : 0;
+            _share = Math.Clamp(_delayed > _requests * MaxDelayed ? _share / 2 : _share + step, Floor, 1);
+            _hasWorked = false;
             _windowStart = time.GetTimestamp();
             _requests = _delayed = 0;
         }

@@ -86,6 +86,29 @@ public sealed class JobPaceTests
         double Pause(bool isBackingUp) => headroom.PauseAfter(page, workers: 1, minShare: 0.05, isBackingUp) / page;
     }
 
+    [Fact]
+    public void The_share_does_not_recover_while_a_job_pauses()
+    {
+        var headroom = new Headroom(_time, TimeSpan.FromMilliseconds(50));
+        Serve(seconds: 2, latency: 80);
+        var pause = headroom.PauseAfter(TimeSpan.FromSeconds(1), workers: 1, minShare: 0.05, isBackingUp: false);
+        Assert.Equal(Headroom.MaxPause, pause);
+
+        Assert.Equal(0.15, Serve(seconds: 4, latency: 5), precision: 9);
+        Assert.Equal(1, Serve(seconds: 4, latency: 5));
+
+        double Serve(int seconds, int latency)
+        {
+            for (var i = 0; i < 4 * seconds; i++)
+            {
+                _time.Advance(TimeSpan.FromMilliseconds(250));
+                headroom.OnRequest(TimeSpan.FromMilliseconds(latency));
+            }
+
+            return headroom.Share;
+        }
+    }
+
     private bool Pauses(TableStore store)
     {
         var pace = new JobPace(store, JobPace.Prompt);
