@@ -183,7 +183,7 @@ public sealed class ReindexTests : IDisposable
     [Fact]
     public void Terms_that_are_staged_during_a_merge_survive_its_end_and_a_restart()
     {
-        const int Items = MergeSchedule.RowsPerStep + 1;
+        const int Items = 3 * MergeSchedule.RowsPerStep;
         using (var engine = Open(NeverMerges)) Backfill(engine, Items, payloadBytes: 10, indexes: [2]);
 
         // The new term is behind the merge, and the removal of the old one in a table that the merge has finished.

@@ -60,11 +60,7 @@ internal static class CopySource
                 Generation = await call.Service.Histories.ReadGeneration(source),
             };
         var complete = await call.Service.Histories.Complete(source, CancellationToken.None);
-
-        // A copy need not wait for the backfill of a new stream: the earlier writes have at least timed out.
-        if (complete?.History is not { } now
-            || (now.CompleteAt is null && (now.Log, now.Epoch) != (source.History.Log, source.History.Epoch)))
-            throw Changed(source);
+        if (complete?.History?.CompleteAt is null) throw Changed(source);
         var checkpoint = await call.Service.Histories.LogOf(complete).TakeCheckpoint();
         return JobOf(complete, jobId, source.Archived?.CreatedAt ?? checkpoint.Time, checkpoint);
     }

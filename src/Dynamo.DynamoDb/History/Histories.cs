@@ -151,25 +151,31 @@ internal sealed class Histories(TableStore store, Catalog catalog, TimeProvider 
     /// <summary>
     /// Waits until every write that was sent without capture has ended, and stores the first checkpoint.
     /// </summary>
-    /// <remarks>A lasting capture also needs its backfill, and stays incomplete if that takes longer.</remarks>
     /// <returns>The current definition, or null if it is gone.</returns>
     public async Task<TableDefinition?> Complete(TableDefinition table, CancellationToken cancel)
     {
         if (table.History is not { CompleteAt: null } history) return table;
         await catalog.Settle(table.Name).WaitAsync(cancel).ConfigureAwait(false);
         await Task.Delay(requestTimeout, time, cancel).ConfigureAwait(false);
-        if (table.HasLastingCapture && await ConclusiveScan.IsPending(store, table).ConfigureAwait(false))
-            return await catalog.Reread(table).ConfigureAwait(false);
         var log = LogOf(table);
         var partitions = await ApiException.OrNull(LossScope.FindPartitions(store, table)).ConfigureAwait(false);
         var checkpoint = await log.TakeCheckpoint().ConfigureAwait(false);
         var completed = await catalog.TryChange(table, current =>
             current.History is { CompleteAt: null } same && (same.Log, same.Epoch) == (history.Log, history.Epoch)
-                && current.LastIndexId == table.LastIndexId
                 ? current with { History = same with { CompleteAt = checkpoint.Time, InitialPartitions = partitions } }
                 : current).ConfigureAwait(false);
         if (completed?.History?.Log == history.Log) await log.Store(checkpoint).ConfigureAwait(false);
         return completed;
+    }
+
+    /// <summary>Clears <see cref="TableHistory.AwaitsBackfill"/> if that backfill has ended.</summary>
+    public async Task CheckBackfill(TableDefinition table)
+    {
+        if (table.History is not { AwaitsBackfill: true }
+            || await ConclusiveScan.IsPending(store, table).ConfigureAwait(false)) return;
+        await catalog.TryChange(table, current => current.LastIndexId == table.LastIndexId
+            ? current with { History = current.History is { } same ? same with { AwaitsBackfill = false } : null }
+            : current).ConfigureAwait(false);
     }
 
     private static bool HasGap(TableDefinition table) =>

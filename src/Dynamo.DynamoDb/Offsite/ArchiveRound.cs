@@ -72,7 +72,7 @@ internal sealed class ArchiveRound(
     {
         if (table.History?.Offsite?.Timeline == timeline.Id && table.History.Generation == state.Generation)
         {
-            return table.History.CompleteAt is null ? null
+            return !table.CanBeMirrored ? null
                 : await service.Jobs.Retry(new TableLog(Store, table).Drain, cancel);
         }
 

@@ -16,6 +16,7 @@ internal static class TableJobs
         new IndexConversion(service),
         new EntryCleanup(service.Store),
         new PassJob(service, isAwaited: true),
+        new PassJob(service, isAwaited: true) { IsForLargeTables = true },
         new PassJob(service, isAwaited: false),
         new ExpiryJob(service, polls: false),
         new ExpiryJob(service, polls: true),

@@ -19,8 +19,8 @@ internal sealed record TableStream(TableDefinition Table, StreamDefinition Defin
 
     public string Status => IsDisabling ? "DISABLING"
         : Definition.DisabledAt is not null ? "DISABLED"
-        : Table.History!.CompleteAt is null ? "ENABLING"
-        : "ENABLED";
+        : Table.CanBeMirrored ? "ENABLED"
+        : "ENABLING";
 
     /// <summary>Returns the streams of some definitions.</summary>
     public static IEnumerable<TableStream> Of(IEnumerable<TableDefinition> tables) => tables.SelectMany(

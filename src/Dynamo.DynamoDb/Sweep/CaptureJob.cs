@@ -5,6 +5,11 @@ internal sealed class CaptureJob(Histories histories) : Job("Starting the histor
 {
     public override async ValueTask<IEnumerable<JobStep>?> Due(JobPoll poll) =>
         from table in await poll.WithArchive()
-        where table is { IsCapturing: true, History.CompleteAt: null }
-        select JobStep.Of(TaskKinds.History, table.Id, table.Name, () => histories.Complete(table, poll.Cancel));
+        where table is { IsCapturing: true, CanBeMirrored: false }
+        select JobStep.Of(TaskKinds.History, table.Id, table.Name, () => Run(table, poll.Cancel));
+
+    private async Task Run(TableDefinition table, CancellationToken cancel)
+    {
+        if (await histories.Complete(table, cancel) is { } current) await histories.CheckBackfill(current);
+    }
 }

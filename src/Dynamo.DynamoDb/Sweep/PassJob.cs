@@ -11,6 +11,9 @@ internal sealed class PassJob(DynamoDbService service, bool isAwaited)
 
     public bool IsRoutine => !isAwaited;
 
+    /// <summary>Whether it starts the awaited passes of large tables, which must not hold up small ones.</summary>
+    public bool IsForLargeTables { get; init; }
+
     private DateTimeOffset Now => service.Time.GetUtcNow();
 
     public override async ValueTask<IEnumerable<JobStep>?> Due(JobPoll poll)
@@ -36,6 +39,7 @@ internal sealed class PassJob(DynamoDbService service, bool isAwaited)
             let id = index?.Build!.BucketId ?? table.Id
             let state = states.GetValueOrDefault(id, SweepState.Initial)
             where IsDue(table, id, state, poll) && (isAwaited || begun.Contains(id) || !MayWait(table, state))
+            where !isAwaited || IsLarge(state) == IsForLargeTables
             let pass = new TablePass(service.Store, service.Catalog) { Tables = poll.Tables.Count, EntriesOf = index }
             select JobStep.Of(
                 isAwaited ? TaskKinds.Backfill : TaskKinds.Check, id, table.Name, () => pass.Run(table, poll.Cancel));

@@ -85,13 +85,13 @@ internal sealed class Backfill(ActorSystem system, ItemStore items, EventReader 
             Interlocked.Increment(ref added);
         }).ConfigureAwait(false);
         await new OrderedBackfill(items, reader, _writer, pages).Run(reserved, cancel).ConfigureAwait(false);
-        await log.Obsolete.Resume().ConfigureAwait(false);
 
         var took = Stopwatch.GetElapsedTime(began).Ticks;
         var pause = isFirst || added > 0
             ? Math.Max(MinPause.Ticks, took * PausePerDuration)
             : Math.Max(MinIdlePause.Ticks, took * IdlePausePerDuration);
         await Schedule(id, Now + pause).ConfigureAwait(false);
+        await items.LogFailure(log.Obsolete.Resume(), ObsoleteLogs.Failure).ConfigureAwait(false);
         return added;
     }
 

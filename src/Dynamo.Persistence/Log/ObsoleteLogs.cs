@@ -8,6 +8,8 @@ namespace Dynamo.Persistence;
 /// <remarks>An item marks each unfinished deletion, because soon no head names that log either.</remarks>
 internal sealed class ObsoleteLogs(ItemStore items, JournalLog log)
 {
+    public const string Failure = "An old log may still occupy space, which a later backfill frees.";
+
     private const string Prefix = "obsolete-";
 
     private readonly ConcurrentDictionary<ulong, bool> _started = [];
@@ -31,7 +33,6 @@ internal sealed class ObsoleteLogs(ItemStore items, JournalLog log)
 
     private async Task TryDelete(ulong id)
     {
-        const string Failure = "An old log still occupies space, which a later backfill frees.";
         if (!await items.LogFailure(Delete(id), Failure).ConfigureAwait(false)) _started.TryRemove(id, out _);
     }
 

@@ -14,6 +14,9 @@ internal static class HistoryRules
         public bool HasLastingCapture => table.History is { } history && (table.Replicas is not null
             || history.RecoveryDays > 0 || history.EnabledStream() is not null || history.Offsite is not null);
 
+        /// <summary>Whether a new scan and the log together have every write that ever takes effect.</summary>
+        public bool CanBeMirrored => table.History is { CompleteAt: not null, AwaitsBackfill: false };
+
         /// <summary>Whether the operations on items accept the table.</summary>
         public bool IsServing => !table.IsDeleting && table.Filling is null;
 
@@ -50,7 +53,7 @@ internal static class HistoryRules
             {
                 ConclusiveAfter = table.ConclusiveAfter ?? table.LastIndexId,
                 LastIndexId = table.LastIndexId + 1,
-                History = beginsCapture ? table.History! with { CompleteAt = null } : table.History,
+                History = beginsCapture ? table.History! with { AwaitsBackfill = true } : table.History,
             };
         }
     }

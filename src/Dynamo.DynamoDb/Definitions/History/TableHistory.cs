@@ -29,6 +29,10 @@ internal sealed record TableHistory(LogId Log, long Generation)
     /// </summary>
     public DateTimeOffset? CompleteAt { get; init; }
 
+    /// <summary>Whether an uncaptured write that has timed out may take effect until a backfill has ended.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool AwaitsBackfill { get; init; }
+
     /// <summary>The partitions that had items at <see cref="CompleteAt"/>; null if unknown, or if many had.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public IReadOnlyList<int>? InitialPartitions { get; init; }

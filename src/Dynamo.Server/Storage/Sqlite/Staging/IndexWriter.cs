@@ -17,6 +17,8 @@ internal sealed class IndexWriter(Connection connection, StagedTerms staged, lon
     public const string Table = "CREATE TABLE staged (id INTEGER PRIMARY KEY, b BLOB NOT NULL, t BLOB NOT NULL, "
         + "n BLOB NOT NULL, p INTEGER NOT NULL, state INTEGER NOT NULL)";
 
+    private const int DeletesPerStep = 4096;
+
     private readonly IndexTable _table = new(connection);
     private readonly List<StagedChange> _uncommitted = [];
     private Statement? _append;
@@ -73,13 +75,14 @@ internal sealed class IndexWriter(Connection connection, StagedTerms staged, lon
         {
             _table.Write(change.Id, IndexedValue.Field, change.Term, isNew: change.State == TermState.ToAdd);
             _uncommitted.Add(change);
-            if (_uncommitted.Count < maxRows && Stopwatch.GetElapsedTime(began) < maxTime) continue;
-            _merge = merge with { Position = change };
-            return;
+            _merge = merge = merge with { Position = change };
+            if (_uncommitted.Count == maxRows || Stopwatch.GetElapsedTime(began) > maxTime) return;
         }
 
-        connection.Execute(FormattableString.Invariant($"DELETE FROM staged WHERE id <= {merge.LastId}"));
-        _merge = merge with { IsComplete = true };
+        // The oldest rows go first, so that what a restart finds still ends with each term's last change.
+        var last = Math.Min(merge.LastId, connection.Number("SELECT MIN(id) FROM staged") + DeletesPerStep);
+        connection.Execute(FormattableString.Invariant($"DELETE FROM staged WHERE id <= {last}"));
+        _merge = merge with { IsComplete = last == merge.LastId };
     }
 
     /// <summary>Shows the transaction's changes to readers.</summary>
