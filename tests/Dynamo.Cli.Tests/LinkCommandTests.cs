@@ -39,7 +39,7 @@ public sealed class LinkCommandTests : IAsyncLifetime
     [Fact]
     public async Task Clusters_that_disagree_on_a_plus_in_keys_are_not_linked()
     {
-        await Task.WhenAll(_local.WhenReplicated(), _remote.WhenReplicated());
+        await _local.WhenReplicated();
         Assert.Equal(0, (await Run("settings", "set", "plus_in_keys=literal")).ExitCode);
 
         var run = await Run("link", "add", "fra", _remote["node1"].Url);

@@ -111,8 +111,8 @@ internal static class LinkCommand
             var remoteSide = await remote.ReadSide(remoteAccess.CommandPrefix(parse, parse.GetValue(address)), cancel);
             if (LinkCompatibility.Differences(localSide, linkName, remoteSide).ToList() is { Count: > 0 } differences)
                 throw Failure(string.Join('\n', differences));
-            if ((await local.ReadPlusInKeys(cancel), await remote.ReadPlusInKeys(cancel)) is ({ } here, { } there)
-                && here != there)
+            var (here, there) = (await local.ReadPlusInKeys(cancel), await remote.ReadPlusInKeys(cancel));
+            if (here != there)
                 throw Failure($"plus_in_keys is {here} here and {there} in {linkName}, so a + in a URL would name "
                     + "different keys. Make them the same with 'dynamo settings set'.");
 

@@ -17,6 +17,8 @@ internal sealed class LinkedClusterClient(NodeClient node, NodeAccess? access) :
     // An unresponsive node must not hold up the other results.
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
+    private static readonly TimeSpan SettingsPoll = TimeSpan.FromMilliseconds(100);
+
     /// <summary>The latest response of the queried node.</summary>
     public LinkStatusResponse Cluster { get; private set; } = null!;
 
@@ -92,11 +94,19 @@ internal sealed class LinkedClusterClient(NodeClient node, NodeAccess? access) :
         }
     }
 
-    /// <summary>Reads the cluster's <c>plus_in_keys</c>; null if a new cluster has yet to agree on it.</summary>
-    public async Task<string?> ReadPlusInKeys(CancellationToken cancel)
+    /// <summary>Reads the cluster's <c>plus_in_keys</c>, and waits briefly for a new cluster to agree on it.</summary>
+    /// <exception cref="CommandFailure">The cluster has not agreed.</exception>
+    public async Task<string> ReadPlusInKeys(CancellationToken cancel)
     {
-        var plus = (string?)(await node.Json("/admin/settings", cancel))["plus_in_keys"];
-        return plus == "undecided" ? null : plus;
+        for (var began = Time.GetTimestamp(); Time.GetElapsedTime(began) < RequestTimeout;)
+        {
+            var settings = await node.Json("/admin/settings", cancel);
+            if ((string?)settings["plus_in_keys"] is { } plus and not "undecided") return plus;
+            await Task.Delay(SettingsPoll, Time, cancel);
+        }
+
+        throw Failure($"The cluster at {node.Url} has not agreed on its settings yet. "
+            + "Start all of its initial members, and repeat the command.");
     }
 
     /// <summary>Lists the data that a link does not replicate from a cluster that has been queried.</summary>
