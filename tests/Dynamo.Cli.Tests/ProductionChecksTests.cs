@@ -20,7 +20,7 @@ public class ProductionChecksTests
     {
         var members = zones.Split(',').Select((zone, i) => new MemberResponse($"n{i}", 1, zone, share, true, ""));
         var reports = members.Where(_ => engine is not null)
-            .Select(member => new NodeReport { Name = member.Name, Storage = new(engine, Error: null) });
+            .Select(member => new NodeReport { Name = member.Name, Storage = new(engine, null, Unsynced: false) });
 
         Assert.Equal(expected, Warnings(ProductionChecks.OfNodes([.. members], [.. reports])));
     }
@@ -32,11 +32,24 @@ public class ProductionChecksTests
     {
         MemberResponse[] members = [new("up", 1, "", 10, true, ""), new("down", 1, "", 10, false, "")];
 
-        var finding = ProductionChecks.OfNodes(members, [new() { Name = "up", Storage = new(engine, Error: null) }])
-            .Single(static found => found.What == "storage");
+        NodeReport report = new() { Name = "up", Storage = new(engine, Error: null, Unsynced: false) };
+
+        var finding = ProductionChecks.OfNodes(members, [report]).Single(static found => found.What == "storage");
 
         Assert.Equal(("warn", message), (finding.Level, finding.Sentence));
         Assert.StartsWith(advice, finding.Advice);
+    }
+
+    [Fact]
+    public void A_node_that_does_not_report_its_sync_setting_is_a_warning()
+    {
+        NodeReport report = new() { Name = "old", Storage = new("sqlite", Error: null) };
+
+        var finding = ProductionChecks.OfNodes([new("old", 1, "", 10, true, "")], [report])
+            .Single(static found => found.What == "storage");
+
+        Assert.Equal(
+            ("warn", "These nodes do not report whether they sync to disk: old."), (finding.Level, finding.Sentence));
     }
 
     [Theory]

@@ -27,13 +27,16 @@ internal static class ProductionChecks
 
         var engines = members.ToLookup(
             member => reports.FirstOrDefault(node => node.Name == member.Name)?.Storage?.Engine, static m => m.Name);
-        List<string> unsynced =
-            [.. reports.Where(static node => node.Storage is { Unsynced: true }).Select(static node => node.Name!)];
+        var unsynced = reports.Where(static node => node.Storage is { Unsynced: not false })
+            .ToLookup(static node => node.Storage!.Unsynced, static node => node.Name!);
         if (unsynced.Count > 0 && !engines.Contains("memory"))
         {
-            yield return NoneLacks(
-                "storage", "syncing to disk", "node", unsynced,
-                "A power failure can lose acknowledged writes. Remove dynamo.storage.sync = process.");
+            yield return unsynced.Contains(true)
+                ? NoneLacks(
+                    "storage", "syncing to disk", "node", unsynced[true],
+                    "A power failure can lose acknowledged writes. Remove dynamo.storage.sync = process.")
+                : NoneLacks(
+                    "storage", "whether they sync to disk", "node", unsynced[null], "Upgrade them, and check again.");
             yield break;
         }
 

@@ -52,7 +52,7 @@ internal static class NodeHealth
             Storage = new StorageReport(
                 status.Engine, status.StorageError, status.DiskFree, hasFiles ? reading.Store.DiskBytes : null,
                 hasFiles ? reading.Store.ReusableBytes : null, status.IsDiskLow ? true : null, status.EncryptionKeyId,
-                status.EncryptionWarning, telemetry is { IsStoreSynced: false } ? true : null),
+                status.EncryptionWarning, !telemetry?.IsStoreSynced),
             RequestsInFlight = status.RequestsInFlight,
             Version = typeof(NodeHealth).Assembly.GetName().Version?.ToString(3),
             LinkProblem = link?.Progress is { Problem.Length: > 0 } progress
