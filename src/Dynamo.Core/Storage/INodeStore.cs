@@ -58,10 +58,13 @@ public interface INodeStore
     IReadOnlyList<(Key Key, bool IsDeleted)> ScanKeys(PartitionId partition, string? bucket, Key? after, int limit);
 
     /// <summary>Returns a page of keys in which those that have expired at a time count as deleted.</summary>
-    /// <remarks>The default implementation ignores the time, so a node's store must override it.</remarks>
+    /// <remarks>The default implementation reads each live key's record; an override should avoid that.</remarks>
     IReadOnlyList<(Key Key, bool IsDeleted)> ScanKeys(
         PartitionId partition, string? bucket, Key? after, int limit, Instant now) =>
-        ScanKeys(partition, bucket, after, limit);
+    [
+        .. ScanKeys(partition, bucket, after, limit).Select(row => (row.Key, row.IsDeleted
+            || (now != default && Read(partition, row.Key).Stored?.Record.IsGoneAt(now) == true))),
+    ];
 
     /// <summary>Returns a page of the keys that precede a key in its bucket, in descending order.</summary>
     /// <remarks>
