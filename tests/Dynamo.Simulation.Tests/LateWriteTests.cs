@@ -82,7 +82,7 @@ public sealed class LateWriteTests
             };
             var call = t.Cluster.Call("TransactWriteItems", Source.PutAll(["h00"], Value), writer);
             await t.Cluster.Delay(Second / 10);
-            await Backfill(t);
+            await Backfill(t, t.Simulator.Nodes.First(node => node != writer));
             Assert.False((await call).IsOk);
             t.Simulator.Start(writer);
             return writer;
@@ -189,6 +189,22 @@ public sealed class LateWriteTests
 
         Assert.Equal(1 + ItemNames.Bulk.Length, (await t.Values(Source.QueryIndex("even"))).Length);
         return true;
+    }, sweeps: false);
+
+    [Fact]
+    public void A_transaction_that_outlasts_the_cached_definition_continues_in_a_new_era() => Run(Of(4), async t =>
+    {
+        await t.Fill(items: 0);
+        var writer = await NonOwner(t);
+        await Backfill(t);
+        foreach (var node in t.Simulator.Nodes) node.SyncDelay = 4 * Second / 10;
+
+        Assert.Equal(0, await t.Count(Write, static message => IsCall(message, Step.Discard)));
+        Assert.Equal(Value, Assert.Single(await t.Values(Source.QueryIndex("even"))));
+        return true;
+
+        async Task Write() =>
+            Assert.True((await t.Cluster.Call("TransactWriteItems", Source.PutAll(["h00"], Value), writer)).IsOk);
     }, sweeps: false);
 
     [Theory]
@@ -366,11 +382,12 @@ public sealed class LateWriteTests
         return writer;
     }
 
-    private static async Task Backfill(QuietTables t)
+    private static async Task Backfill(QuietTables t, SimulatedNode? node = null)
     {
         await t.Cluster.Insist("UpdateTable", Source.SetIndex(true));
-        var (store, catalog) = (t.Service.Store, t.Service.Catalog);
-        await new IndexConversion(t.Service).Run(await catalog.Describe(Source.TableName));
+        var service = (node?.Layer as TableProcess)?.Service ?? t.Service;
+        var (store, catalog) = (service.Store, service.Catalog);
+        await new IndexConversion(service).Run(await catalog.Describe(Source.TableName));
         await new TablePass(store, catalog).Run(await catalog.Describe(Source.TableName), default);
         var table = await catalog.Describe(Source.TableName);
         Assert.False(table.Indexes[0].IsBackfilling);

@@ -16,7 +16,7 @@ internal sealed class CatalogCache(
 {
     // A table in use is read at this interval, even while an earlier read is in flight. Its calls therefore do not wait
     // for the catalog if two reads in a row fail, or if every read waits half a second for an unresponsive voter.
-    private static readonly TimeSpan RefreshEvery = Catalog.CacheLifetime / 4;
+    public static readonly TimeSpan RefreshEvery = Catalog.CacheLifetime / 4;
 
     private readonly ConcurrentDictionary<string, Entry> _entries = new(StringComparer.Ordinal);
 

@@ -65,12 +65,16 @@ internal sealed class EntryWrites(TableStore store)
         _catalog = call?.Catalog;
 
         // A definition that is valid after an era was read has the indexes of every backfill up to that era.
-        if (_table is not null) CheckCurrent(_table, await call!.Catalog.TryGet(_table.Name).ConfigureAwait(false));
-        for (var i = 0; i < _otherTables?.Count; i++)
-            CheckCurrent(_otherTables[i], await call!.Catalog.TryGet(_otherTables[i].Name).ConfigureAwait(false));
+        await CheckDefinitions().ConfigureAwait(false);
         if (_added is [var only]) await Put(only.Entry, call).ConfigureAwait(false);
         else if (_added is not null) await PutAll(call).ConfigureAwait(false);
     }
+
+    /// <summary>Keeps the definitions cached until the result is disposed.</summary>
+    /// <remarks>A slow transaction can then continue in a new era, instead of starting again.</remarks>
+    public IDisposable KeepDefinitions() => store.Time.CreateTimer(
+        static entries => _ = ((EntryWrites)entries!).RefreshDefinitions(), this,
+        CatalogCache.RefreshEvery, CatalogCache.RefreshEvery);
 
     /// <summary>Deletes the entries that a write with a known outcome has left stale. It throws nothing.</summary>
     /// <remarks>The winner of a conflict may have the same term and base, so a loser's entries are checked.</remarks>
@@ -86,6 +90,16 @@ internal sealed class EntryWrites(TableStore store)
     {
         if (current?.Id == used.Id && !used.HasTermsOf(current)) throw ApiException.Outdated();
     }
+
+    private async ValueTask CheckDefinitions()
+    {
+        if (_table is not null) CheckCurrent(_table, await _catalog!.TryGet(_table.Name).ConfigureAwait(false));
+        for (var i = 0; i < _otherTables?.Count; i++)
+            CheckCurrent(_otherTables[i], await _catalog!.TryGet(_otherTables[i].Name).ConfigureAwait(false));
+    }
+
+    private async Task RefreshDefinitions() =>
+        await CheckDefinitions().AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     // The coordinator calls this, so it cannot wait for a definition that has expired.
     private bool SuitsEra(Key key, long era)

@@ -94,7 +94,8 @@ internal sealed class WriteTransaction(ApiCall call, ItemWrite[] writes, Idempot
             RespondsAtDecision = true,
             ReplacedBytes = old.Select(SizeOf).Max(),
         };
-        var outcome = await call.Node.Execute(commit).ConfigureAwait(false);
+        Outcome outcome;
+        using (entries.KeepDefinitions()) outcome = await call.Node.Execute(commit).ConfigureAwait(false);
         if (outcome is Committed or Canceled) _ = entries.CleanUp(isApplied: outcome is Committed);
         return outcome switch
         {
