@@ -66,6 +66,10 @@ internal sealed class ExportRun(TransferAttempt attempt, TableDefinition backup,
         // The time that the copy takes does not count as a failure, even if another node lacks the settings.
         if (Record.FailingSince is not null) await attempt.Save(Record);
         if (!backup.Transfer!.Fills) return;
+
+        // A write that began before recovery was enabled is not in the log, so no incremental export would have it.
+        var source = await attempt.Service.Catalog.Read(backup.Filling!.SourceName);
+        if (source is { IsServing: true, History.AwaitsBackfill: true } && source.Id == backup.Filling.SourceId) return;
         await attempt.Service.Catalog.TryChange(backup, static current =>
             current.Transfer is { } mark ? current with { Transfer = mark with { Fills = false } } : current);
         attempt.Service.Jobs.Wake();

@@ -60,6 +60,28 @@ public sealed class InterruptedTransferTests : RecoveryTest, IDisposable
     }
 
     [Fact]
+    public async Task An_export_copies_the_table_only_after_the_backfill_of_a_new_recovery()
+    {
+        await Eventually("eras are active", () => Task.FromResult(_port.View()?.FormatLevel >= Eras.Level));
+        var (table, _) = await Client.CreateTable(viewType: null);
+        await Call(
+            "UpdateContinuousBackups",
+            $"'TableName':'{table}','PointInTimeRecoverySpecification':{{'PointInTimeRecoveryEnabled':true}}");
+        await Complete(table);
+        var export = await Export(table);
+        await Run(export);
+        Assert.False(await IsCopying());
+
+        var service = ServiceOn(_port);
+        await new TablePass(service.Store, service.Catalog).Run(await Catalog.Describe(table), default);
+        await service.Histories.CheckBackfill(await Catalog.Describe(table));
+        await Run(export);
+        Assert.True(await IsCopying());
+
+        async Task<bool> IsCopying() => (await Catalog.ListAll(table)).Any(found => found.Transfer is { Fills: false });
+    }
+
+    [Fact]
     public async Task An_import_continues_after_crashes_and_counts_each_item_once()
     {
         await _bucket.Put("1", Compress("gzip", Lines[..190]), default);
