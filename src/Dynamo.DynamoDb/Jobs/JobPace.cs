@@ -26,6 +26,9 @@ internal sealed class JobPace(TableStore store, int pauseRatio, int workers = 1)
 
     private long _pageStartedAt = store.Time.GetTimestamp(), _checkpointAt = store.Time.GetTimestamp();
 
+    /// <summary>Whether the job is a pass that an index waits for, which yields later than other jobs.</summary>
+    public bool IsBackfill { get; init; }
+
     /// <summary>The total time of the pages, without the pauses.</summary>
     /// <remarks>Each counts for at most one timeout, so that a suspended process does not pass for work.</remarks>
     public TimeSpan Worked { get; private set; }
@@ -48,7 +51,8 @@ internal sealed class JobPace(TableStore store, int pauseRatio, int workers = 1)
         Worked += page < TableStore.Timeout ? page : TableStore.Timeout;
         var pause = !store.AreClientsActive ? TimeSpan.Zero
             : ratio == Routine || store.Headroom is not { } headroom ? page * ratio
-            : headroom.PauseAfter(page, workers, 1.0 / (ratio + 1), store.Node is IBackupPort { IsBackingUp: true });
+            : headroom.PauseAfter(
+                page, workers, 1.0 / (ratio + 1), store.Node is IBackupPort { IsBackingUp: true }, IsBackfill);
         await RetryLoop.Pause(store.Time, pause < Headroom.MaxPause ? pause : Headroom.MaxPause, cancel);
         _pageStartedAt = store.Time.GetTimestamp();
     }

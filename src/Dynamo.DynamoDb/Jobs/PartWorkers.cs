@@ -23,6 +23,9 @@ internal sealed class PartWorkers(
     /// <summary>The ratio for the <see cref="JobPace"/> of each worker.</summary>
     public int PauseRatio { get; init; } = JobPace.Shared;
 
+    /// <inheritdoc cref="JobPace.IsBackfill"/>
+    public bool IsBackfill { get; init; }
+
     private INodePort Node => task.Store.Node;
 
     private bool IsWorking => !_isUnwanted && _failures.Count < MaxFailures;
@@ -32,7 +35,8 @@ internal sealed class PartWorkers(
     {
         // Such a node would take every claim for expired.
         if (Node.View()?.Clock.IsWrong == true) return null;
-        var paces = Enumerable.Range(0, Workers).Select(_ => new JobPace(task.Store, PauseRatio, Workers)).ToList();
+        var paces = Enumerable.Range(0, Workers)
+            .Select(_ => new JobPace(task.Store, PauseRatio, Workers) { IsBackfill = IsBackfill }).ToList();
         var parts = await task.ReadParts(scan);
         while (IsWorking && Choose(parts) is { IsEmpty: false } queue)
         {

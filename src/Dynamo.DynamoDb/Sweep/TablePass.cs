@@ -79,7 +79,12 @@ internal sealed class TablePass(TableStore store, Catalog catalog)
     {
         var table = pass.Table;
         var (workers, ratio) = pass.IsAwaited ? (BackfillWorkers, JobPace.Shared) : (1, JobPace.Routine);
-        return new PartWorkers(task, scan, Page, IsWanted) { Workers = workers, PauseRatio = ratio }.Run(cancel);
+        return new PartWorkers(task, scan, Page, IsWanted)
+        {
+            Workers = workers,
+            PauseRatio = ratio,
+            IsBackfill = pass.IsAwaited,
+        }.Run(cancel);
 
         Task<ScanCursor?> Page(PartPage part) =>
             SweepPage(table, pass.Reader, part.From, part.Totals, part.Last, cancel);
@@ -104,7 +109,8 @@ internal sealed class TablePass(TableStore store, Catalog catalog)
         }
 
         var totals = new TaskTotals { Statistics = progress.Counted, Items = progress.Counted.ItemCount };
-        var pace = new JobPace(store, pass.IsAwaited ? JobPace.Prompt : JobPace.Routine);
+        var ratio = pass.IsAwaited ? JobPace.Prompt : JobPace.Routine;
+        var pace = new JobPace(store, ratio) { IsBackfill = pass.IsAwaited };
         while (await SweepPage(table, pass.Reader, progress.Next, totals, last: null, cancel) is { } next)
         {
             if (store.IsLarge(totals.Items, next))

@@ -72,8 +72,25 @@ public sealed class JobPaceTests
                 headroom.OnRequest(TimeSpan.FromMilliseconds(latency));
             }
 
-            return headroom.Share;
+            return headroom.ShareOf(isBackfill: false);
         }
+    }
+
+    [Theory]
+    [InlineData(80, 0)]
+    [InlineData(120, 19)]
+    public void A_backfill_yields_only_to_requests_that_take_twice_the_target(int latency, int pausedPages)
+    {
+        var (headroom, page) = (new Headroom(_time, TimeSpan.FromMilliseconds(50)), TimeSpan.FromMilliseconds(100));
+        for (var i = 0; i < 600; i++)
+        {
+            _time.Advance(TimeSpan.FromMilliseconds(5));
+            headroom.OnRequest(TimeSpan.FromMilliseconds(latency));
+        }
+
+        var pause = headroom.PauseAfter(page, workers: 1, minShare: 0.05, isBackingUp: false, isBackfill: true);
+
+        Assert.Equal(pausedPages, pause / page, precision: 3);
     }
 
     [Fact]
@@ -105,7 +122,7 @@ public sealed class JobPaceTests
                 headroom.OnRequest(TimeSpan.FromMilliseconds(latency));
             }
 
-            return headroom.Share;
+            return headroom.ShareOf(isBackfill: false);
         }
     }
 
