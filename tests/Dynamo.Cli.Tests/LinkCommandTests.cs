@@ -49,6 +49,26 @@ public sealed class LinkCommandTests : IAsyncLifetime
         Assert.Null(JsonNode.Parse((await Run("link", "--json")).Text)!["link"]);
     }
 
+    [Theory]
+    [InlineData("undecided", "has not agreed on its settings yet")]
+    [InlineData("blank", "n_val")]
+    public async Task A_new_cluster_is_compared_only_once_it_has_agreed_on_its_settings(string later, string error)
+    {
+        await _remote.WhenReplicated();
+        using var http = new HttpClient { BaseAddress = new Uri(_remote["node1"].Url) };
+        var builtIn = await http.GetStringAsync("/admin/link");
+        await using var fresh = await FakeNode.Start();
+        fresh.OnEach("GET /admin/link", builtIn, builtIn.Replace("n_val=3", "n_val=2"))
+            .OnEach("GET /admin/settings", """{"plus_in_keys":"undecided"}""", $$"""{"plus_in_keys":"{{later}}"}""")
+            .On("GET /admin/types", 200, await http.GetStringAsync("/admin/types"));
+
+        var run = await Run("link", "add", "fra", fresh.Url);
+
+        Assert.Equal(1, run.ExitCode);
+        Assert.Contains(error, run.Error);
+        Assert.Null(JsonNode.Parse((await Run("link", "--json")).Text)!["link"]);
+    }
+
     [Fact]
     public async Task A_link_is_added_shown_paused_and_removed_from_one_side()
     {

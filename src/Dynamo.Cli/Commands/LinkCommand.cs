@@ -107,11 +107,14 @@ internal static class LinkCommand
                     + "or both clusters were created with the same configuration and have the same id.");
             if (LinkCompatibility.CheckPartitions(localCluster.Partitions, linkName, remoteCluster.Partitions) is { } mismatch)
                 throw Failure(mismatch.Message);
+
+            // A new cluster agrees on its bucket defaults together with this setting, so they are queried again.
+            var (here, there) = (await local.ReadPlusInKeys(cancel), await remote.ReadPlusInKeys(cancel));
+            (localCluster, remoteCluster) = (await local.Query(cancel), await remote.QueryAsRemote(cancel));
             var localSide = await local.ReadSide(session.CommandPrefix(parse), cancel);
             var remoteSide = await remote.ReadSide(remoteAccess.CommandPrefix(parse, parse.GetValue(address)), cancel);
             if (LinkCompatibility.Differences(localSide, linkName, remoteSide).ToList() is { Count: > 0 } differences)
                 throw Failure(string.Join('\n', differences));
-            var (here, there) = (await local.ReadPlusInKeys(cancel), await remote.ReadPlusInKeys(cancel));
             if (here != there)
                 throw Failure($"plus_in_keys is {here} here and {there} in {linkName}, so a + in a URL would name "
                     + "different keys. Make them the same with 'dynamo settings set'.");
