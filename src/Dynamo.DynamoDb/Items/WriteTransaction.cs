@@ -84,6 +84,7 @@ internal sealed class WriteTransaction(ApiCall call, ItemWrite[] writes, Idempot
 
         var entries = new EntryWrites(call.Store);
         var actions = changes.Select((change, i) => ActionOf(i, old[i], change, entries)).ToList();
+        using var definitions = entries.KeepDefinitions();
         await entries.Put(call).ConfigureAwait(false);
         var commit = new CommitRequest([.. token is null ? actions : actions.Append(token.Commit(seen))])
         {
@@ -94,8 +95,7 @@ internal sealed class WriteTransaction(ApiCall call, ItemWrite[] writes, Idempot
             RespondsAtDecision = true,
             ReplacedBytes = old.Select(SizeOf).Max(),
         };
-        Outcome outcome;
-        using (entries.KeepDefinitions()) outcome = await call.Node.Execute(commit).ConfigureAwait(false);
+        var outcome = await call.Node.Execute(commit).ConfigureAwait(false);
         if (outcome is Committed or Canceled) _ = entries.CleanUp(isApplied: outcome is Committed);
         return outcome switch
         {
