@@ -264,6 +264,28 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
         Assert.Equal(360, intervals[^1]);
     }
 
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(2, false)]
+    public async Task The_backfills_of_large_and_small_tables_have_separate_slots(int smallTableItems, bool isLarge)
+    {
+        await Task.WhenAll(Put("a", "red"), Put("b", "red"));
+        await Pass();
+        await AddIndex();
+        var service = new DynamoDbService(_store.Node, _time, NullLogger.Instance, DefaultLimit);
+        service.Store.Limits = new JobLimits(SmallTableItems: smallTableItems);
+        var generation = await service.Catalog.Losses.TryGetGeneration();
+        await _catalog.TryChange(_table, table => table with { IndexedIn = generation });
+        var poll = new JobPoll(service.Catalog, default);
+        await poll.Begin(isWoken: false);
+
+        Assert.Equal((isLarge, !isLarge), (await IsDue(forLargeTables: true), await IsDue(forLargeTables: false)));
+
+        async Task<bool> IsDue(bool forLargeTables) =>
+            (await new PassJob(service, isAwaited: true) { IsForLargeTables = forLargeTables }.Due(poll))!
+            .Any(step => step.Id == _table.Id);
+    }
+
     [Fact]
     public async Task A_large_table_without_writes_gets_a_pass_only_once_a_week()
     {
