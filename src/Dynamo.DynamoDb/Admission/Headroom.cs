@@ -1,11 +1,10 @@
-using Dynamo.Core.Admission;
-
 namespace Dynamo.DynamoDb;
 
-/// <summary>The share of the time that a node's jobs may use without delaying clients. It is thread-safe.</summary>
+/// <summary>The budget of time that a node's jobs may use without delaying clients. It is thread-safe.</summary>
 /// <remarks>
 /// It follows the latency of small requests, by additive increase and multiplicative decrease. The sweep's own requests
-/// count too: they pass the same queues as those of other nodes' clients.
+/// count too: they pass the same queues as those of other nodes' clients. The running jobs get equal shares of it, so a
+/// job with short pages does not wait for the long pages of another.
 /// </remarks>
 /// <param name="time">The clock.</param>
 /// <param name="target">The latency above which a request counts as delayed.</param>
@@ -22,36 +21,41 @@ internal sealed class Headroom(TimeProvider time, TimeSpan target)
     private static readonly TimeSpan Window = TimeSpan.FromMilliseconds(250);
 
     private readonly Lock _lock = new();
-    private readonly TimeBudget _budget = new(MaxPause);
-    private readonly Allowance _ordinary = new(target, maxDelayed: 0.05);
-
-    // On slow cores a single bulk swap delays requests beyond the target, however long the pauses between swaps are.
-    private readonly Allowance _backfills = new(2 * target, maxDelayed: 0.1);
     private readonly long _createdAt = time.GetTimestamp();
-    private long _windowStart = time.GetTimestamp();
-    private TimeSpan _pausedUntil;
+
+    // A worker counts until its next page is expected to end.
+    private readonly Dictionary<PacedWorker, TimeSpan> _workingUntil = [];
+    private double _budget = 1;
+    private int _requests, _delayed;
+    private TimeSpan _windowStart, _pausedUntil, _backfillsUntil;
     private bool _hasWorked;
 
-    /// <summary>Returns the share of a backfill or of another job, from 0.05 to 1.</summary>
-    public double ShareOf(bool isBackfill)
+    /// <summary>The number of jobs that may work without pauses, which is at least 0.05.</summary>
+    public double Budget
     {
-        lock (_lock) return (isBackfill ? _backfills : _ordinary).Share;
+        get
+        {
+            lock (_lock) return _budget;
+        }
     }
 
-    /// <summary>Charges a job's page to the budget of all jobs, and returns the pause before its next one.</summary>
+    private TimeSpan Now => time.GetElapsedTime(_createdAt);
+
+    /// <summary>Returns a worker's pause after a page.</summary>
+    /// <param name="worker">The worker.</param>
     /// <param name="page">The time that the page took.</param>
-    /// <param name="workers">The number of pages that the job works on at once.</param>
-    /// <param name="minShare">The share that each of them may use however late requests are.</param>
     /// <param name="isBackingUp">Whether the node is being backed up.</param>
-    /// <param name="isBackfill">Whether the job is a backfill.</param>
-    public TimeSpan PauseAfter(TimeSpan page, int workers, double minShare, bool isBackingUp, bool isBackfill = false)
+    public TimeSpan PauseAfter(PacedWorker worker, TimeSpan page, bool isBackingUp)
     {
-        var share = Math.Max(minShare, ShareOf(isBackfill) * (isBackingUp ? ShareBesideBackup : 1));
         lock (_lock)
         {
-            var now = time.GetElapsedTime(_createdAt);
-            var pause = share >= 1 ? TimeSpan.Zero : _budget.PauseAfter(page, share * workers, now);
-            (_pausedUntil, _hasWorked) = (now + pause, true);
+            var now = _workingUntil[worker] = Now;
+            var budget = Math.Max(worker.MinShare, isBackingUp ? Math.Min(1, _budget) * ShareBesideBackup : _budget);
+            var wait = page * Math.Max(0, (CountJobs(now) / budget) - 1);
+            var pause = wait < MaxPause ? wait : MaxPause;
+            _workingUntil[worker] = now + pause + page;
+            if (worker.IsBackfill) _backfillsUntil = Later(_backfillsUntil, now + pause + MaxPause);
+            (_pausedUntil, _hasWorked) = (Later(_pausedUntil, now + pause), true);
             return pause;
         }
     }
@@ -61,38 +65,51 @@ internal sealed class Headroom(TimeProvider time, TimeSpan target)
     {
         lock (_lock)
         {
-            _ordinary.Count(took);
-            _backfills.Count(took);
-            if (time.GetElapsedTime(_windowStart) < Window) return;
+            // On slow cores a single bulk swap delays requests beyond the target, however long the pauses are.
+            var now = Now;
+            var (limit, maxDelayed) = now < _backfillsUntil ? (2 * target, 0.1) : (target, 0.05);
+            _requests++;
+            if (took > limit) _delayed++;
+            if (now - _windowStart < Window) return;
 
             // Requests that are fast while the jobs pause prove nothing. The jobs would all resume at the full share.
-            var step = _hasWorked || time.GetElapsedTime(_createdAt) >= _pausedUntil ? Step : 0;
-            _ordinary.EndWindow(step);
-            _backfills.EndWindow(step);
-            _hasWorked = false;
-            _windowStart = time.GetTimestamp();
+            var step = _hasWorked || now >= _pausedUntil ? Step : 0;
+            var jobs = CountJobs(now);
+
+            // A job whose page is late is not counted, so the count limits only the growth.
+            _budget = _delayed > _requests * maxDelayed ? Math.Max(Floor, Math.Min(_budget, jobs) / 2)
+                : Math.Min(_budget + step, Math.Max(_budget, jobs));
+            (_requests, _delayed, _hasWorked, _windowStart) = (0, 0, false, now);
         }
     }
 
     /// <summary>Records a call that admission control has queued or rejected.</summary>
     public void OnOverload() => OnRequest(TimeSpan.MaxValue);
 
-    private sealed class Allowance(TimeSpan limit, double maxDelayed)
+    private static TimeSpan Later(TimeSpan one, TimeSpan other) => one > other ? one : other;
+
+    private double CountJobs(TimeSpan now)
     {
-        private int _requests, _delayed;
-
-        public double Share { get; private set; } = 1;
-
-        public void Count(TimeSpan took)
+        var jobs = 0.0;
+        foreach (var (worker, until) in _workingUntil)
         {
-            _requests++;
-            if (took > limit) _delayed++;
+            if (until >= now) jobs += 1.0 / worker.Workers;
+            else _workingUntil.Remove(worker);
         }
 
-        public void EndWindow(double step)
-        {
-            Share = Math.Clamp(_delayed > _requests * maxDelayed ? Share / 2 : Share + step, Floor, 1);
-            _requests = _delayed = 0;
-        }
+        return Math.Max(1, jobs);
     }
+}
+
+/// <summary>A worker of a job, as the <see cref="Headroom"/> knows it.</summary>
+/// <param name="minShare">The share of the time that it gets however late requests are, if no other job runs.</param>
+/// <param name="workers">The number of the job's workers on this node.</param>
+/// <param name="isBackfill">Whether the job is a pass that an index waits for.</param>
+internal sealed class PacedWorker(double minShare, int workers = 1, bool isBackfill = false)
+{
+    public double MinShare => minShare;
+
+    public int Workers => workers;
+
+    public bool IsBackfill => isBackfill;
 }

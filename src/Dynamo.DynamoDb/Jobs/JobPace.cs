@@ -10,7 +10,8 @@ namespace Dynamo.DynamoDb;
 /// <param name="store">The store, which reports whether clients are active.</param>
 /// <param name="pauseRatio">The longest pause of a job that runs alone, as a multiple of the page's time.</param>
 /// <param name="workers">The number of pages that the job works on at once, each with its own pace.</param>
-internal sealed class JobPace(TableStore store, int pauseRatio, int workers = 1)
+/// <param name="isBackfill">Whether the job is a pass that an index waits for, beside which jobs yield later.</param>
+internal sealed class JobPace(TableStore store, int pauseRatio, int workers = 1, bool isBackfill = false)
 {
     /// <summary>The ratio for work on one node that a user is waiting for: at least 25% of its time.</summary>
     public const int Prompt = 3;
@@ -24,10 +25,8 @@ internal sealed class JobPace(TableStore store, int pauseRatio, int workers = 1)
     // It is well below the lifetime of a claim.
     private static readonly TimeSpan CheckpointEvery = TimeSpan.FromSeconds(2);
 
+    private readonly PacedWorker _worker = new(1.0 / (pauseRatio + 1), workers, isBackfill);
     private long _pageStartedAt = store.Time.GetTimestamp(), _checkpointAt = store.Time.GetTimestamp();
-
-    /// <summary>Whether the job is a pass that an index waits for, which yields later than other jobs.</summary>
-    public bool IsBackfill { get; init; }
 
     /// <summary>The total time of the pages, without the pauses.</summary>
     /// <remarks>Each counts for at most one timeout, so that a suspended process does not pass for work.</remarks>
@@ -51,8 +50,7 @@ internal sealed class JobPace(TableStore store, int pauseRatio, int workers = 1)
         Worked += page < TableStore.Timeout ? page : TableStore.Timeout;
         var pause = !store.AreClientsActive ? TimeSpan.Zero
             : ratio == Routine || store.Headroom is not { } headroom ? page * ratio
-            : headroom.PauseAfter(
-                page, workers, 1.0 / (ratio + 1), store.Node is IBackupPort { IsBackingUp: true }, IsBackfill);
+            : headroom.PauseAfter(_worker, page, store.Node is IBackupPort { IsBackingUp: true });
         await RetryLoop.Pause(store.Time, pause < Headroom.MaxPause ? pause : Headroom.MaxPause, cancel);
         _pageStartedAt = store.Time.GetTimestamp();
     }

@@ -23,7 +23,7 @@ internal sealed class PartWorkers(
     /// <summary>The ratio for the <see cref="JobPace"/> of each worker.</summary>
     public int PauseRatio { get; init; } = JobPace.Shared;
 
-    /// <inheritdoc cref="JobPace.IsBackfill"/>
+    /// <summary>Whether the scan is a pass that an index waits for.</summary>
     public bool IsBackfill { get; init; }
 
     private INodePort Node => task.Store.Node;
@@ -36,7 +36,7 @@ internal sealed class PartWorkers(
         // Such a node would take every claim for expired.
         if (Node.View()?.Clock.IsWrong == true) return null;
         var paces = Enumerable.Range(0, Workers)
-            .Select(_ => new JobPace(task.Store, PauseRatio, Workers) { IsBackfill = IsBackfill }).ToList();
+            .Select(_ => new JobPace(task.Store, PauseRatio, Workers, IsBackfill)).ToList();
         var parts = await task.ReadParts(scan);
         while (IsWorking && Choose(parts) is { IsEmpty: false } queue)
         {

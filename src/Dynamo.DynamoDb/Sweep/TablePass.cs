@@ -110,7 +110,7 @@ internal sealed class TablePass(TableStore store, Catalog catalog)
 
         var totals = new TaskTotals { Statistics = progress.Counted, Items = progress.Counted.ItemCount };
         var ratio = pass.IsAwaited ? JobPace.Prompt : JobPace.Routine;
-        var pace = new JobPace(store, ratio) { IsBackfill = pass.IsAwaited };
+        var pace = new JobPace(store, ratio, isBackfill: pass.IsAwaited);
         while (await SweepPage(table, pass.Reader, progress.Next, totals, last: null, cancel) is { } next)
         {
             if (store.IsLarge(totals.Items, next))
