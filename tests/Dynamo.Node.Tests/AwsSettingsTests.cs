@@ -128,7 +128,7 @@ public sealed class AwsSettingsTests : IDisposable
         await node.CreateTable("plain-table");
 
         var described = await Call(node, "DescribeTable", $"'TableName': '{OtherAccount}'");
-        var run = await ProgramRun.Of(ProgramRun.Cli, ["doctor", "--json", "--url", node.Node.Url]);
+        var run = await ProgramRun.OfCli("doctor", "--json", "--url", node.Node.Url);
 
         Assert.Contains("ACTIVE", described);
         Assert.DoesNotContain("SSEDescription", described);

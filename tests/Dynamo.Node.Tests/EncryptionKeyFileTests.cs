@@ -127,7 +127,7 @@ public sealed class EncryptionKeyFileTests(ITestOutputHelper output) : IAsyncLif
 
     private static async Task<string> Run(int exitCode, params string[] arguments)
     {
-        var run = await ProgramRun.Of(ProgramRun.Cli, arguments);
+        var run = await ProgramRun.OfCli(arguments);
         Assert.True(run.ExitCode == exitCode, $"{arguments[0]} exited with {run.ExitCode}: {run.Output}");
         return run.Output;
     }

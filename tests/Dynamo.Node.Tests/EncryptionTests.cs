@@ -110,7 +110,7 @@ public sealed class EncryptionTests : IAsyncLifetime
     private async Task CheckReports()
     {
         var id = IdOf(_firstKey);
-        var status = await ProgramRun.Of(ProgramRun.Cli, ["status", "--url", _nodes.Url(1)]);
+        var status = await ProgramRun.OfCli("status", "--url", _nodes.Url(1));
         Assert.Contains($"Encrypted with key {id}: node1. Not encrypted: node2.", status.Output);
         await Eventually("the overview has the other node's key id", async () =>
             (await _nodes.Admin(1, "/admin/overview"))?.GetProperty("nodes").EnumerateArray()
@@ -225,7 +225,7 @@ public sealed class EncryptionTests : IAsyncLifetime
 
     private static async Task<string> Run(int exitCode, params string[] arguments)
     {
-        var run = await ProgramRun.Of(ProgramRun.Cli, arguments);
+        var run = await ProgramRun.OfCli(arguments);
         Assert.True(run.ExitCode == exitCode, $"{arguments[0]} exited with {run.ExitCode}: {run.Output}");
         return run.Output;
     }

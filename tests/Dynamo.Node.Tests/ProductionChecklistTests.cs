@@ -14,7 +14,7 @@ public class ProductionChecklistTests
             { "TableName": "logged", "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } }
             """)).Contains("ENABLED"));
 
-        var run = await ProgramRun.Of(ProgramRun.Cli, ["doctor", "--production", "--json", "--url", node.Node.Url]);
+        var run = await ProgramRun.OfCli("doctor", "--production", "--json", "--url", node.Node.Url);
 
         var findings = JsonNode.Parse(run.Output)!.AsArray().ToLookup(
             static finding => $"{finding!["what"]}", static finding => $"{finding!["level"]} {finding["sentence"]}");
@@ -32,7 +32,7 @@ public class ProductionChecklistTests
     {
         await using var node = await TableNode.Start("dynamo.storage.sync=process");
 
-        var run = await ProgramRun.Of(ProgramRun.Cli, ["doctor", "--production", "--json", "--url", node.Node.Url]);
+        var run = await ProgramRun.OfCli("doctor", "--production", "--json", "--url", node.Node.Url);
 
         var storage = JsonNode.Parse(run.Output)!.AsArray().Single(static found => $"{found!["what"]}" == "storage")!;
         Assert.Equal("warn", $"{storage["level"]}");

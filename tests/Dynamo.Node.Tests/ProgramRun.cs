@@ -12,6 +12,20 @@ internal sealed record ProgramRun(int ExitCode, string Output)
             Path.Combine("src", "Dynamo.Node"), Path.Combine("src", "Dynamo.Cli"), StringComparison.Ordinal),
         "dynamo.dll");
 
+    /// <summary>Runs <c>dynamo</c>, and repeats <c>status</c> and <c>doctor</c> until no node times out.</summary>
+    /// <remarks>They give a node five seconds, which a cold node can exceed while tests compete for the CPU.</remarks>
+    public static async Task<ProgramRun> OfCli(params string[] arguments)
+    {
+        ProgramRun? run = null;
+        await Eventually($"every node responds to {arguments[0]}", async () =>
+        {
+            run = await Of(Cli, arguments);
+            return arguments[0] is not ("status" or "doctor")
+                || !run.Output.Contains("did not respond within", StringComparison.Ordinal);
+        });
+        return run!;
+    }
+
     /// <summary>Runs an assembly or an executable, and kills it if it has not exited within two minutes.</summary>
     public static async Task<ProgramRun> Of(string program, string[] arguments, string input = "")
     {

@@ -190,7 +190,7 @@ public sealed class ReloadTests(ITestOutputHelper output) : IAsyncLifetime
 
     private async Task Run(int exitCode, string expected, params string[] line)
     {
-        var run = await ProgramRun.Of(ProgramRun.Cli, [.. line, "--url", _nodes.Url(0), "--token", "admin-secret"]);
+        var run = await ProgramRun.OfCli([.. line, "--url", _nodes.Url(0), "--token", "admin-secret"]);
         output.WriteLine(run.Output);
         Assert.Contains(expected, run.Output);
         Assert.Equal(exitCode, run.ExitCode);
